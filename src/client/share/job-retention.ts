@@ -18,20 +18,21 @@ export async function jobRetention(
   sources: readonly string[],
 ): Promise<Record<string, string>> {
   const configs: Record<string, string> = { 'cleanup.policy': 'delete' };
-  const overrides = (await Promise.all(sources.map((source) => overridesOf(cluster, source)))).flat();
-  if (overrides.length === 0) return configs;
+  const limits = (await Promise.all(sources.map((source) => limitsOf(cluster, source)))).flat();
+  if (!limits.some(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG)) return configs;
+  // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
+  // sources inherit from the broker are compared too.
   const defaults = await createTopic(cluster, { name }, { validateOnly: true });
-  for (const { name: key, value } of overrides) {
+  for (const { name: key, value } of limits) {
     const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value ?? '0';
     if (value !== null && limitOf(value) > limitOf(current)) configs[key] = value;
   }
   return configs;
 }
 
-async function overridesOf(cluster: Cluster, name: string) {
+async function limitsOf(cluster: Cluster, name: string) {
   try {
-    const configs = await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
-    return configs.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
+    return await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
   } catch (failure) {
     const ignored = ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
     if (failure instanceof KafkaError && ignored.includes(failure.error)) return [];

@@ -110,3 +110,22 @@ test('a dead-letter topic that is set over HTTP inherits the retention of the to
   expect((await fetch(`${broker.httpUrl}/queues/jobs/settings`, request)).status).toBe(204);
   expect(await retentionOf(broker, 'dlq.jobs')).toBe('-1');
 });
+
+test("one topic's short retention does not apply to all retries if the worker may not describe the retry topic's configs", async () => {
+  const broker = await start({
+    topics: { jobs: 1 },
+    configs: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': true,
+    },
+  });
+  const allow = (operation: string) =>
+    cli(broker.port, ['acl', 'add', '--topic', 'samsa.retry.jobs', '--principal', 'ANONYMOUS', '-o', operation]);
+  for (const operation of ['create', 'read', 'write']) await allow(operation);
+  await broker.createTopic('pings', { configs: { 'retention.ms': 60_000 } });
+  const jobs = broker.queue('jobs', { topics: ['jobs', 'pings'], retryDelayMs: 60_000 });
+  const worker = jobs.process(() => Promise.reject(new Error('no')));
+  await Promise.all([new Promise((resolve) => worker.once('failed', resolve)), jobs.add(1, { topic: 'jobs' })]);
+  await allow('all');
+  expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('604800000');
+});
