@@ -15,6 +15,7 @@ import { groupByLeader } from '../offsets.ts';
 import { scheduledCount } from '../scheduling.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
+import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
@@ -83,12 +84,14 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
   const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
-  const offsets = (await withRetryBacklog(cluster, groupId, stored).catch(unknown)) ?? stored;
-  const topics = new Set([...offsets.map(({ topic }) => topic), retryTopicOf(groupId)]);
+  const retries = await retryLogOf(cluster, groupId, stored).catch(unknown);
+  const topics = new Set([...stored.map(({ topic }) => topic), retryTopicOf(groupId)]);
+  const unread = retries !== null && retries.stored === undefined ? [retries.partition] : [];
   const [known, delayed] = await Promise.all([
-    deliveriesOf(cluster, groupId, offsets),
+    deliveriesOf(cluster, groupId, [...stored, ...unread]),
     scheduledCount(cluster, [...topics]).catch(unknown),
   ]);
+  const offsets = retries === null ? stored : await withRetryBacklog(cluster, stored, retries, known);
   const partitions = offsets.map(({ topic, partition, offset, lag }) => {
     const deliveries = known.get(partitionName({ topic, partition }));
     const inFlight = deliveries === undefined ? null : (totalOf(deliveries.holders.map(({ count }) => count)) ?? 0);
@@ -129,15 +132,29 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   };
 }
 
+interface RetryLog {
+  readonly partition: TopicPartition;
+  readonly bounds: Range;
+  readonly stored: ShareOffset | undefined;
+}
+
+/** Looks up the retry topic's partition. Returns null if it is missing or known to be drained. */
+async function retryLogOf(cluster: Cluster, groupId: string, offsets: ShareOffset[]): Promise<RetryLog | null> {
+  const partition = { topic: retryTopicOf(groupId), partition: 0 };
+  const stored = offsets.find((each) => partitionName(each) === partitionName(partition));
+  if (stored?.lag === 0 || (await existingTopic(cluster, partition.topic)) === undefined) return null;
+  return { partition, bounds: (await boundsOf(cluster, [partition]))[0]!, stored };
+}
+
 /** Corrects the lag of the retry topic, which has transaction markers, and may have messages before it has an offset. */
-async function withRetryBacklog(cluster: Cluster, groupId: string, offsets: ShareOffset[]): Promise<ShareOffset[]> {
-  const retries = { topic: retryTopicOf(groupId), partition: 0 };
-  const stored = offsets.find((each) => partitionName(each) === partitionName(retries));
-  if (stored?.lag === 0 || (await existingTopic(cluster, retries.topic)) === undefined) return offsets;
-  const [bounds] = await boundsOf(cluster, [retries]);
-  const [deliveries] = (await deliveriesOf(cluster, groupId, [retries])).values();
-  const lag = await retryBacklog(cluster, retries, bounds!, stored, deliveries?.startOffset);
-  if (stored === undefined) return lag === 0 ? offsets : [...offsets, { ...retries, offset: null, lag }];
+async function withRetryBacklog(
+  cluster: Cluster,
+  offsets: ShareOffset[],
+  { partition, bounds, stored }: RetryLog,
+  known: ReadonlyMap<string, Deliveries>,
+): Promise<ShareOffset[]> {
+  const lag = await retryBacklog(cluster, partition, bounds, stored, known.get(partitionName(partition))?.startOffset);
+  if (stored === undefined) return lag === 0 ? offsets : [...offsets, { ...partition, offset: null, lag }];
   return offsets.map((each) => (each === stored ? { ...each, lag } : each));
 }
 

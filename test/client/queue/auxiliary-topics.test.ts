@@ -129,3 +129,11 @@ test("one topic's short retention does not apply to all retries if the worker ma
   await allow('all');
   expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('604800000');
 });
+
+test('describing a queue with waiting retries sends one request to the coordinator and one to the leader', async () => {
+  const broker = await start({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  await (await failJobs(broker)).retryDeadLetters('all');
+  const requests = broker.faults.inject({ api: 'DescribeShareGroupOffsets', delayMs: 0 });
+  expect((await fetch(`${broker.httpUrl}/queues/jobs`)).status).toBe(200);
+  expect(requests.fired).toBe(2);
+});
