@@ -225,6 +225,11 @@ function withOptionNames(cause: KafkaError): KafkaError {
   for (const [setting, key] of Object.entries(CONFIG_OF)) {
     message = message.replaceAll(`configuration ${key}`, setting).replaceAll(key, setting);
   }
+  // Brokers check the config's absolute minimum first, but the range that they allow usually starts higher.
+  message = message.replace(
+    /^Invalid value (\S+) for lockMs: Value must be at least \d+/,
+    'lockMs must be in the range that the brokers allow (15000 to 60000 by default), not $1',
+  );
   return new KafkaError(cause.error, message, { cause });
 }
 

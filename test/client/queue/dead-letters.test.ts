@@ -35,7 +35,9 @@ test("a dead letter contains the handler's last error, and the headers and times
 
 test.each([
   [{ attempts: 0 }, /^attempts must|for attempts:/],
-  [{ lockMs: 1 }, /^lockMs must be in the range 15000 to 60000|for lockMs:/],
+  [{ lockMs: -1 }, /^lockMs must be in the range .*15000 to 60000/],
+  [{ lockMs: 5 }, /^lockMs must be in the range .*15000 to 60000/],
+  [{ lockMs: 1000 }, /^lockMs must be in the range .*15000 to 60000/],
   [{ lockMs: 16_000.5 }, /for lockMs:/],
   [{ retryDelayMs: -1 }, /retryDelayMs/],
   [{ maxRetryDelayMs: -1 }, /maxRetryDelayMs/],
