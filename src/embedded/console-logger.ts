@@ -3,29 +3,25 @@ import type { Logger } from '../common/platform/logging/logger.ts';
 type Write = (message: string, ...fields: object[]) => void;
 
 /** The methods of `console` and of NestJS's `Logger`. */
-export interface ConsoleLike {
-  debug: Write;
-  log: Write;
-  warn: Write;
-  error: Write;
-}
+export type ConsoleLike = { debug: Write; warn: Write; error: Write } & ({ log: Write } | { info: Write });
 
 /**
  * Adapts a logger to the `Logger` interface. A pino-like logger is returned unchanged. Any other logger is wrapped so
  * that it receives the message first and the fields second.
  */
 export function loggerOf(given: Logger | ConsoleLike): Logger {
-  return 'child' in given ? given : consoleLogger(given, {});
+  if ('child' in given) return given;
+  if ('log' in given || 'info' in given) return consoleLogger(given, {});
+  throw new TypeError('logger must have a log() or info() method, as console does');
 }
 
 function consoleLogger(target: ConsoleLike, bindings: object): Logger {
-  const write = (level: keyof ConsoleLike) => (fields: object, message: string) =>
-    target[level](message, { ...bindings, ...fields });
+  const write = (method: Write) => (fields: object, message: string) => method(message, { ...bindings, ...fields });
   return {
-    debug: write('debug'),
-    info: write('log'),
-    warn: write('warn'),
-    error: write('error'),
+    debug: write((...line) => target.debug(...line)),
+    info: write((...line) => ('log' in target ? target.log(...line) : target.info(...line))),
+    warn: write((...line) => target.warn(...line)),
+    error: write((...line) => target.error(...line)),
     child: (fields) => consoleLogger(target, { ...bindings, ...fields }),
   };
 }

@@ -319,6 +319,14 @@ describe('embedded broker', () => {
     expect(copy).toEqual({ ...(await broker.records('t'))[0], topic: 'copy' });
   });
 
+  test('accepts a logger that has info() instead of log(), and rejects one that has neither', async () => {
+    const [others, info] = [{ debug() {}, warn() {}, error() {} }, vi.fn()];
+    await started({ logger: { ...others, info } });
+    expect(info).toHaveBeenCalledWith(expect.any(String), expect.any(Object));
+    // @ts-expect-error: a method is missing
+    await expect(started({ logger: others })).rejects.toThrow('logger must have a log() or info() method');
+  });
+
   test('can log to the console, or to any logger with the same interface', async () => {
     const lines: [level: string, message: string, fields: unknown][] = [];
     const write = (level: string) => (message: string, fields?: object) => void lines.push([level, message, fields]);
