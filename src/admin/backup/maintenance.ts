@@ -43,8 +43,14 @@ export function isArchive({ clusterId, damagedIndex }: Contents): boolean {
 
 export async function listBackups(store: Store): Promise<ListedBackup[]> {
   const archive = new Archive(store);
+  const contents = await archive.contents();
+  if (!isArchive(contents)) {
+    throw new BackupError(
+      `${store.name} is not a backup archive. Use the location that you passed to samsa backup --to`,
+    );
+  }
   const listed: ListedBackup[] = [];
-  for (const id of (await archive.contents()).ids) {
+  for (const id of contents.ids) {
     const found = await archive.readBackup(id).catch(damage);
     const backup = found instanceof DamagedObject ? null : found;
     listed.push({

@@ -486,3 +486,11 @@ test('a topic cannot be restored under the name of a system topic', async () => 
     expect((await cluster.metadata(null)).topics.map((topic) => topic.name)).not.toContain(name);
   }
 });
+
+test('listing fails for a location that is not a backup archive', async () => {
+  const { run } = await startNode();
+  expect(await run('backup', 'list', join(temporaryDirectory(), 'typo'))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('typo is not a backup archive'),
+  });
+});
