@@ -55,6 +55,8 @@ export interface BackupResult {
   readonly topics: readonly { readonly topic: string; readonly partitions: number; readonly newOffsets: number }[];
   readonly groups: number;
   readonly acls: number;
+  /** Whether the backup includes the schema registry's topic, which `topics` omits. */
+  readonly hasSchemas: boolean;
   readonly copiedBytes: number;
   /** The size of all segments that the backup needs. Null after a dry run. */
   readonly totalBytes: number | null;
@@ -113,10 +115,11 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   const summary = (included: readonly Topic[]) => ({
     previousId,
     topics: included
-      .filter(({ role }) => role !== 'history')
+      .filter(({ role }) => role === 'data')
       .map((topic) => ({ topic: topic.name, partitions: topic.partitions, newOffsets: newOffsets.get(topic) ?? 0 })),
     groups: new Set(state.offsets.map(({ group }) => group)).size,
     acls: state.acls.length,
+    hasSchemas: included.some(({ role }) => role === 'schemas'),
     warnings: [...warnings],
   });
   if (options.dryRun === true) return { id: null, ...summary(topics), copiedBytes: 0, totalBytes: null };

@@ -27,11 +27,12 @@ export function backup(session: Session, flags: SharedFlags & { to: string; full
   const { cluster, output } = session;
   return withStore(session, flags.to, async (store, transfer) => {
     const result = await takeBackup(cluster, store, { ...flags, ...transfer, topics: patternsOf(flags) });
-    const { id, topics, groups, acls, copiedBytes, totalBytes, warnings } = result;
+    const { id, topics, groups, acls, hasSchemas, copiedBytes, totalBytes, warnings } = result;
     finish(session, result, warnings);
     const rows = topics.map(({ topic, partitions, newOffsets }) => ({ topic, partitions, 'new-offsets': newOffsets }));
     if (!output.isJson) output.table(rows, ['topic', 'partitions', 'new-offsets']);
-    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}`;
+    const schemas = hasSchemas ? ', schemas' : '';
+    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}${schemas}`;
     if (id === null) output.line(`would back up ${content}; nothing was changed (--dry-run)`);
     else output.line(`backup ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
   });

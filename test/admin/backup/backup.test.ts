@@ -494,3 +494,11 @@ test('listing fails for a location that is not a backup archive', async () => {
     stderr: expect.stringContaining('typo is not a backup archive'),
   });
 });
+
+test('a backup reports schemas separately from its topics', async () => {
+  const { cluster, run, json } = await startNode({ topics: { orders: 1 } });
+  const directory = temporaryDirectory();
+  await addSchemas(cluster, [SCHEMA]);
+  expect((await run('backup', '--to', directory)).stdout).toContain(': 1 topic, 0 groups, 0 ACLs, schemas;');
+  expect(await json('backup', 'list', directory)).toMatchObject([{ topics: 1 }]);
+});
