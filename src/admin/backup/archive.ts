@@ -267,9 +267,12 @@ export class Archive {
    * Lists the stored segments by key. Objects whose names do not follow the segment naming scheme were not written by
    * Samsa, and are ignored.
    */
-  async listSegments(): Promise<Map<string, { readonly sizeBytes: number; readonly createdMs: number }>> {
+  async listSegments(
+    state: 'complete' | 'unfinished' = 'complete',
+  ): Promise<Map<string, { readonly sizeBytes: number; readonly createdMs: number }>> {
     const found = new Map<string, { sizeBytes: number; createdMs: number }>();
-    for await (const { key, sizeBytes } of this.store.list(SEGMENTS)) {
+    const objects = state === 'complete' ? this.store.list(SEGMENTS) : this.store.listUnfinished?.(SEGMENTS);
+    for await (const { key, sizeBytes } of objects ?? []) {
       const id = SEGMENT_KEY.exec(key)?.[1];
       if (id === undefined) continue;
       found.set(key, { sizeBytes, createdMs: Buffer.from(id, 'base64url').readUIntBE(0, TIME_BYTES) });

@@ -15,6 +15,12 @@ import {
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
+/**
+ * A partial segment is abandoned if its write began this long before the latest backup. The margin covers overlapping
+ * backups and clock skew. A resumed backup never reuses a partial segment.
+ */
+const ABANDONED_MS = 24 * 3_600_000;
+
 export interface ListedBackup {
   readonly id: string;
   readonly time: string;
@@ -180,6 +186,9 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   const unneeded = new Map(
     [...(await archive.listSegments())].filter(([key, { createdMs }]) => !segments.has(key) && createdMs < latestMs),
   );
+  for (const [key, partial] of await archive.listSegments('unfinished')) {
+    if (!segments.has(key) && partial.createdMs < latestMs - ABANDONED_MS) unneeded.set(key, partial);
+  }
   const warnings = await lastCopies(archive, deleted, topicIds);
   if (options.dryRun !== true) {
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is

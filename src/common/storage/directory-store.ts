@@ -105,7 +105,23 @@ export class DirectoryStore implements Store {
     await this.#explained(`delete ${key}`, remove());
   }
 
-  async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
+  list(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
+    return this.#files(prefix, (name) => !name.endsWith(UNFINISHED) && replacedBy(name) === undefined, signal);
+  }
+
+  async *listUnfinished(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
+    for await (const { key, sizeBytes } of this.#files(prefix, (name) => name.endsWith(UNFINISHED), signal)) {
+      yield { key: key.slice(0, -UNFINISHED.length), sizeBytes };
+    }
+  }
+
+  close(): void {}
+
+  async *#files(
+    prefix: string,
+    matches: (name: string) => boolean,
+    signal?: AbortSignal,
+  ): AsyncGenerator<StoredObject> {
     const listing = <T>(step: Promise<T>) => this.#explained(`list ${prefix}`, step.catch(ignoreMissing));
     const folders = [prefix.slice(0, prefix.lastIndexOf('/') + 1)];
     for (const folder of folders) {
@@ -114,14 +130,12 @@ export class DirectoryStore implements Store {
         const key = folder + name;
         if (!key.startsWith(prefix)) continue;
         if (isDirectory) folders.push(`${key}/`);
-        if (isDirectory || name.endsWith(UNFINISHED) || replacedBy(name) !== undefined) continue;
+        if (isDirectory || !matches(name)) continue;
         const stat = await listing(this.#fs.stat(this.#pathOf(key)));
         if (stat !== undefined) yield { key, sizeBytes: stat.size };
       }
     }
   }
-
-  close(): void {}
 
   #pathOf(key: string): string {
     if (key.split(/[\\/]/).includes('..'))

@@ -58,6 +58,8 @@ export interface Store {
   delete(key: string, signal?: AbortSignal): Promise<void>;
   /** The objects whose keys start with `prefix`, in any order. */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
+  /** Like `list`, but for the partial data of running or interrupted `put` calls, if the store can list it. */
+  listUnfinished?(prefix: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
   close(): void;
 }
 

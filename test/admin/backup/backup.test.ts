@@ -1,5 +1,5 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AclPermission } from '../../../protocol/acls.ts';
@@ -501,4 +501,24 @@ test('a backup reports schemas separately from its topics', async () => {
   await addSchemas(cluster, [SCHEMA]);
   expect((await run('backup', '--to', directory)).stdout).toContain(': 1 topic, 0 groups, 0 ACLs, schemas;');
   expect(await json('backup', 'list', directory)).toMatchObject([{ topics: 1 }]);
+});
+
+test('pruning deletes abandoned partial segments, but no recent or foreign .part files', async () => {
+  const { broker, json } = await startNode({ topics: { orders: 1 } });
+  const directory = temporaryDirectory();
+  await broker.produce('orders', { value: 'a' });
+  const { id } = await json('backup', '--to', directory);
+  const folder = dirname(filesIn(directory, '.log')[0]!);
+  const partial = (ageHours: number): string => {
+    const segmentId = Buffer.alloc(16);
+    segmentId.writeUIntBE(backupTimeMs(id) - ageHours * 3_600_000, 0, 6);
+    return join(folder, `${'0'.repeat(20)}-${segmentId.toString('base64url')}.log.part`);
+  };
+  const kept = [partial(-1), partial(23), join(folder, 'notes.log.part'), 'video.part'].sort();
+  for (const path of [...kept, partial(25)]) writeFileSync(join(directory, path), 'half');
+  await json('backup', 'prune', directory, '--keep', '1', '--dry-run');
+  expect(filesIn(directory, '.part')).toContain(partial(25));
+  expect(await json('backup', 'prune', directory, '--keep', '1')).toMatchObject({ freedBytes: 4 });
+  expect(filesIn(directory, '.part')).toEqual(kept);
+  await json('backup', 'verify', directory);
 });
