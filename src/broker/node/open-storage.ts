@@ -1,7 +1,6 @@
 /** Opens the broker's logs and creates the replica manager. */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import { NO_BROKER_EPOCH } from '../log/directories/clean-shutdown.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
@@ -58,8 +57,8 @@ export async function openStorage(
   });
   view.report('dataSafety', () => dataSafetyFindings(config.nodeId, { logs, expiryClock }));
   life.recovered({
-    haveLostRecords: logs.haveLostRecords,
-    epochBeforeKill: lacksEligibleLog(metadata.image(), config.nodeId, logs) ? NO_BROKER_EPOCH : logs.epochBeforeKill,
+    haveLostRecords: logs.haveLostRecords || lacksEligibleLog(metadata.image(), config.nodeId, logs),
+    epochBeforeKill: logs.epochBeforeKill,
   });
   await logs.recordBrokerEpoch(life.epochForCleanStop);
   const handOver = (): Promise<void> =>

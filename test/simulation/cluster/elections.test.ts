@@ -108,6 +108,21 @@ describe('after all brokers are killed', () => {
     await world.bringBack(3);
     await world.expectAllRecords();
   });
+
+  it.each(['whose log was removed', 'whose log ends below its checkpointed high watermark'])(
+    'a replica %s is not eligible, even if its broker had shut down gracefully',
+    async (fault) => {
+      const world = await Payments.start(3);
+      await world.finish(world.nodes.find(({ id }) => id === 1)!.broker.stop());
+      world.killAll();
+      await faults[fault]!(world, 1);
+      await world.losePageCache(2, 5);
+      await world.bringBack(1, 2);
+      expect(world.partition).toMatchObject({ leader: -1, elr: [3] });
+      await world.bringBack(3);
+      await world.expectAllRecords();
+    },
+  );
 });
 
 describe('when no replica is known to have all committed records', () => {

@@ -143,19 +143,21 @@ export class LogManager {
     return this.#unreadable.has(partitionName(tp));
   }
 
-  /** Whether records that this broker acknowledged before the restart may have been destroyed or truncated. */
+  /**
+   * Whether records that this broker acknowledged before the restart may have been destroyed or truncated. Read it
+   * immediately after `open`, before the checkpoints are rewritten.
+   */
   get haveLostRecords(): boolean {
-    return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
+    const isIncomplete = ({ log, home }: HeldLog): boolean =>
+      log.hasLostRecords || log.logEndOffset < (home.highWatermark(log.topicPartition) ?? 0);
+    return this.#unreadable.size > 0 || [...this.#logs.values()].some(isIncomplete);
   }
 
   /**
    * If the previous broker process was killed but none of its writes were lost, this is its broker epoch; otherwise it
-   * is −1. Read it immediately after `open`, before the checkpoints are rewritten.
+   * is −1.
    */
   get epochBeforeKill(): number {
-    const isShortened = ({ log, home }: HeldLog): boolean =>
-      log.logEndOffset < (home.highWatermark(log.topicPartition) ?? 0);
-    if ([...this.#logs.values()].some(isShortened)) return NO_BROKER_EPOCH;
     const epochs = this.#directories.all.flatMap((home) => (home.isOffline ? [] : [home.epochBeforeKill]));
     return new Set(epochs).size === 1 ? epochs[0]! : NO_BROKER_EPOCH;
   }
