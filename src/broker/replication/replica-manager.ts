@@ -353,9 +353,10 @@ export class ReplicaManager {
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
     const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
     // A log that never reached the disk cannot be restored. It must be recreated, because unclean recovery waits for
-    // every replica's log before it elects one that has the records.
+    // every replica's log before it elects one that has the records. Without the ELR feature, however, the last
+    // replica stays in the ISR, and its empty log would be elected without a comparison.
     const wasNeverFlushed = places.length > 0 && places.every(({ mayHaveLostNewLogs }) => mayHaveLostNewLogs);
-    if (wasNeverFlushed && registration.replicas.length > 1) return false;
+    if (wasNeverFlushed && registration.replicas.length > 1 && registration.isr.length === 0) return false;
     // A leader epoch above 0 shows that the log must have existed. At epoch 0, the broker may have crashed after the
     // topic was created but before its logs were.
     if (leaderEpoch > 0) return true;

@@ -15,6 +15,8 @@ import { batch, NOW, TOPIC_ID } from '../log/fixture.ts';
 import { IDS, ORDERS } from './lives.ts';
 import { ledBy, MAX_LAG_MS } from './replicas.ts';
 
+/** A partition that waits for unclean recovery, and whose last leader was broker 1. */
+const RECOVERING = { replicas: [1, 2, 3], leader: -1, isr: [], lastKnownElr: [1] };
 const CHANGED = { changed: ['orders'], deleted: [] };
 
 /**
@@ -122,7 +124,7 @@ it('a partition’s only replica stays offline if its log is missing at startup,
 });
 
 it('the last in-sync replica recreates a log that was lost before the first checkpoint, so that logs can be compared', async () => {
-  const { replicas } = await start(imageWith([1], 1, { replicas: [1, 2, 3] }), null);
+  const { replicas } = await start(imageWith([1], 1, RECOVERING), null);
   expect(namesOf(replicas)).toEqual(['orders-0']);
 });
 
@@ -130,8 +132,8 @@ it('the last in-sync replica stays offline if its missing log was checkpointed o
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/a');
   await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\norders 0 5\n');
-  const checkpointed = await start(imageWith([1], 1, { replicas: [1, 2, 3] }), null, fs);
-  const absent = await start(imageWith([1], 1, { replicas: [1, 2, 3], directories: ['Pqh2ahYVRgq6-zLUo19WSg'] }), null);
+  const checkpointed = await start(imageWith([1], 1, RECOVERING), null, fs);
+  const absent = await start(imageWith([1], 1, { ...RECOVERING, directories: ['Pqh2ahYVRgq6-zLUo19WSg'] }), null);
   for (const { replicas, lines } of [checkpointed, absent]) {
     expect(namesOf(replicas)).toEqual([]);
     expect(lines).toEqual([expect.stringContaining('partitions are offline')]);

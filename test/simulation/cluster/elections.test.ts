@@ -6,6 +6,7 @@ import { Producer } from '../../../src/client/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { readAll } from '../../broker/log/fixture.ts';
+import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
 import { ObservedCluster } from '../observed-cluster.ts';
 import { bytesOf, intactBatches } from './replica-watch.ts';
@@ -205,4 +206,25 @@ it('a deposed leader does not win with uncommitted records of a later epoch', as
   for (const machine of [two!, three!, four!]) world.start(machine);
   await world.untilIsr(3);
   expect((await readAll(world.log(3))).map(([, value]) => value)).toEqual(['common', 'paid']);
+});
+
+it('without the ELR feature, the last in-sync replica does not lead with a recreated log', async () => {
+  const world = await ObservedCluster.start([2, 3], { 'replica.high.watermark.checkpoint.interval.ms': '3600000' });
+  const [, two, three] = world.machines;
+  const link = await world.finish(world.client.any());
+  const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2 }];
+  expect(await world.finish(link.send(api.updateFeatures, { featureUpdates }))).toMatchObject({ errorCode: 0 });
+  await world.produce('paid');
+  three!.kill();
+  await world.untilIsr(1);
+  two!.losePower();
+  await world.until('there is no leader', () => world.registration.leader === -1, SOON_MS);
+  const disk = new MemoryFileSystem({ now: () => 0 });
+  disk.copyFrom(two!.disk);
+  await disk.remove(`${LOG_DIR}/orders-0`);
+  two!.disk.copyFrom(disk);
+  for (const machine of [two!, three!]) world.start(machine);
+  await world.run(20_000);
+  expect(await readAll(world.log(3))).toEqual([[0, 'paid']]);
+  expect(world.logged(/partitions are offline/)).toHaveLength(1);
 });
