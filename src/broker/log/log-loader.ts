@@ -119,7 +119,8 @@ class LogLoader {
     } else {
       const isWhole = wasCleanlyClosed && this.#hasAllIndexes() && this.#areEpochsWhole;
       const cleanEnd = isWhole ? this.#findEnd() : undefined;
-      if (cleanEnd !== undefined) {
+      // A clean shutdown checkpoints the log end offset as the recovery point. A mismatch may be a corrupt base offset.
+      if (cleanEnd !== undefined && (this.#recoveryPoint === 0 || cleanEnd === this.#recoveryPoint)) {
         logEndOffset = cleanEnd;
         await this.#loadProducers(logEndOffset, true);
       } else {
@@ -296,10 +297,13 @@ class LogLoader {
 
   // Recovery
 
+  get #mayHaveGaps(): boolean {
+    return this.#options.wasCompacted === true || this.#options.config.cleanupPolicy.has('compact');
+  }
+
   async #recover(): Promise<number> {
-    const { wasCleanlyClosed, wasCompacted, config, committedOffset = -1 } = this.#options;
+    const { wasCleanlyClosed, committedOffset = -1 } = this.#options;
     const recoveryPoint = this.#recoveryPoint;
-    const mayHaveGaps = wasCompacted || config.cleanupPolicy.has('compact');
     // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
     const from = wasCleanlyClosed ? 0 : recoveryPoint;
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
@@ -315,7 +319,7 @@ class LogLoader {
     await this.#loadProducers(firstBase, false);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
-      if (segment.baseOffset > nextOffset && !mayHaveGaps) {
+      if (segment.baseOffset > nextOffset && !this.#mayHaveGaps) {
         if (nextOffset <= committedOffset) {
           const where = `a file is missing before ${segment.path('.log')}`;
           throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
@@ -342,11 +346,12 @@ class LogLoader {
   }
 
   async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
-    const { clock, config } = this.#options;
+    const { clock, config, highWatermark = 0 } = this.#options;
     const recovery = new SegmentRecovery(segment, {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
       limit,
+      gapsBelow: this.#mayHaveGaps ? Number.POSITIVE_INFINITY : Math.max(this.#recoveryPoint, highWatermark),
       logger: this.#logger,
       producers: this.#producers,
       epochs: this.#epochs,

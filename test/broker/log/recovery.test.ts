@@ -373,3 +373,35 @@ describe('recovery', () => {
     expect(await fs.readFile(`${DIRECTORY}/00000000000000000003.log.cut`)).toEqual(next);
   });
 });
+
+describe('the base offset of the last batch, which has no checksum,', () => {
+  it.each([
+    ['too high after a crash', 66, { keptWrites: true }],
+    ['too high after a graceful shutdown', 66, { wasCleanlyClosed: true, recoveryPoint: 3 }],
+    ['too low after a graceful shutdown', 0, { wasCleanlyClosed: true, recoveryPoint: 3 }],
+  ])('is detected as corrupt if it is %s', async (_, baseOffset, options) => {
+    const { log, fs, reopen } = await openLog();
+    await append(log, batch(['a', 'b']));
+    const position = log.sizeInBytes;
+    await append(log, batch(['c']));
+    await log.close();
+    const bytes = await fs.readFile(LAST);
+    bytes.writeBigInt64BE(BigInt(baseOffset), position);
+    await fs.writeFile(LAST, bytes);
+    const again = await reopen(options);
+    expect([again.logEndOffset, again.hasLostRecords]).toEqual([2, true]);
+    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.cut`)).toEqual(bytes.subarray(position));
+  });
+
+  it.each([
+    [[0, 66], { wasCompacted: true }],
+    [[0, 66], { highWatermark: 67 }],
+    [[0, 66], { recoveryPoint: 67 }],
+    [[0, 30, 66], {}],
+  ])('may follow a compaction gap (offsets %j, %j)', async (offsets, options) => {
+    const { log, reopen } = await openLog();
+    for (const baseOffset of offsets) await log.appendAsFollower(batch(['a'], { baseOffset }));
+    await log.abandon();
+    expect((await reopen(options)).logEndOffset).toBe(67);
+  });
+});
