@@ -455,6 +455,14 @@ export class Log {
     return this.#state.flushTo(this.#state.logEndOffset);
   }
 
+  /**
+   * The log end offset, excluding batches whose leader epoch is above the partition's current one. Such an epoch is
+   * corrupt, which the checksum cannot show.
+   */
+  plausibleEndOffset(currentLeaderEpoch: number): number {
+    return this.leaderEpochs.find(({ epoch }) => epoch > currentLeaderEpoch)?.startOffset ?? this.logEndOffset;
+  }
+
   /** Whether `close` would have to write anything to disk. */
   get needsCleanStop(): boolean {
     return this.#state.needsCleanStop;

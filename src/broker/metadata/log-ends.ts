@@ -41,10 +41,11 @@ const MAX_EPOCHS = 8;
 export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
   const ends: LogEnd[] = [];
   for (const log of logs) {
-    const { topicId, logEndOffset: endOffset } = log;
+    const { topicId } = log;
     const registration = topicsById.get(topicId)?.partitions.get(log.topicPartition.partition);
     if (registration?.leader !== NO_LEADER || registration.replicas.length === 1 || log.isOffline) continue;
     const { partition, leaderEpoch } = registration;
+    const endOffset = log.plausibleEndOffset(leaderEpoch);
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
     const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
     ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs });

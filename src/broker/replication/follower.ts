@@ -121,12 +121,16 @@ export class Follower {
 
   /**
    * Handles OFFSET_OUT_OF_RANGE. Truncates records that the leader does not have, or the whole log if it ends before
-   * the leader's log start offset.
+   * the leader's log start offset. The leader also returns this error for a last fetched epoch above its own.
    */
   async outOfRange(leader: { readonly logStartOffset: number; readonly logEndOffset: number }): Promise<void> {
-    const { log } = this.#replica;
+    const { log, mayBeElected } = this.#replica;
     if (this.#isOver) return;
-    if (leader.logEndOffset < log.logEndOffset) {
+    const plausibleEnd = log.plausibleEndOffset(this.leaderEpoch);
+    if (plausibleEnd < log.logEndOffset && !mayBeElected) {
+      const isLoss = leader.logEndOffset < log.highWatermark || this.#replica.uncleanEpoch !== undefined;
+      await log.truncateTo(plausibleEnd, { reason: 'its leader epoch at that offset is corrupt', isLoss });
+    } else if (leader.logEndOffset < log.logEndOffset) {
       await this.#truncate(leader.logEndOffset, `the leader of epoch ${this.leaderEpoch} has a shorter log`);
     } else if (leader.logStartOffset > log.logEndOffset) await log.truncateFullyAndStartAt(leader.logStartOffset);
   }

@@ -15,6 +15,8 @@ const TOPIC = 'payments';
 const PARTITION = `${TOPIC}-0`;
 const SEGMENT = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
 const RECORDS = 20;
+/** The position of the lowest byte of the leader epoch in a batch. */
+const EPOCH_AT = 15;
 
 class Payments extends BrokerCluster {
   /** Starts a cluster in which each of three replicas has all acknowledged records, with one record per batch. */
@@ -55,6 +57,13 @@ class Payments extends BrokerCluster {
   keepRecords(id: number, count: number): Promise<void> {
     const kept = intactBatches(this.machine(id).disk, PARTITION).slice(0, count);
     return this.edit(id, (disk) => disk.writeFile(SEGMENT, Buffer.concat(kept.map((batch) => batch.bytes()))));
+  }
+
+  /** Flips one bit in byte `at` of the batch at `offset`. */
+  flipBit(id: number, offset: number, at: number): Promise<void> {
+    const all = intactBatches(this.machine(id).disk, PARTITION).map((batch) => Buffer.from(batch.bytes()));
+    all[offset]![at]! ^= 0x40;
+    return this.edit(id, (disk) => disk.writeFile(SEGMENT, Buffer.concat(all)));
   }
 
   /** Simulates a power failure that leaves only `count` records in the log. */
@@ -143,6 +152,14 @@ describe('when no replica is known to have all committed records', () => {
     const world = await afterPowerFailure(...counts);
     await world.bringBack(1, 2);
     await world.bringBack(3);
+    await world.expectAllRecords();
+  });
+
+  it.each([1, 3])('broker %i does not win with a corrupt leader epoch, and rejoins the ISR', async (id) => {
+    const world = await afterPowerFailure(RECORDS, RECORDS, RECORDS);
+    await world.keepRecords(id, 5);
+    await world.flipBit(id, 4, EPOCH_AT);
+    await world.bringBack(1, 2, 3);
     await world.expectAllRecords();
   });
 
