@@ -22,6 +22,8 @@ export interface LogEnd {
   readonly endOffset: number;
   /** The most recent leader epochs in which records were written, in ascending order. */
   readonly epochs: readonly EpochEntry[];
+  /** Whether records below the end offset were lost to corruption (ADR 0043). */
+  readonly isDamaged: boolean;
 }
 
 /**
@@ -37,6 +39,8 @@ const ENTRY_BYTES = 37;
 /** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
+/** The flag for `isDamaged`, which shares a byte with the number of epochs. */
+const DAMAGED = 0x80;
 
 export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
   const ends: LogEnd[] = [];
@@ -48,7 +52,8 @@ export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<
     const endOffset = log.plausibleEndOffset(leaderEpoch);
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
     const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
-    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs });
+    const isDamaged = log.damagedFrom !== undefined;
+    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged });
   }
   return ends;
 }
@@ -61,7 +66,7 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
     data.writeInt32BE(end.leaderEpoch, 20);
     data.writeInt32BE(end.lastEpoch, 24);
     data.writeBigInt64BE(BigInt(end.endOffset), 28);
-    let at = data.writeUInt8(end.epochs.length, 36);
+    let at = data.writeUInt8(end.epochs.length | (end.isDamaged ? DAMAGED : 0), 36);
     for (const { epoch, startOffset } of end.epochs) {
       at = data.writeBigInt64BE(BigInt(startOffset), data.writeInt32BE(epoch, at));
     }
@@ -79,7 +84,7 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
   if (data === undefined) return undefined;
   const ends: LogEnd[] = [];
   while (data.length > 0) {
-    const size = ENTRY_BYTES + (data[36] ?? 0) * EPOCH_BYTES;
+    const size = ENTRY_BYTES + ((data[36] ?? 0) & ~DAMAGED) * EPOCH_BYTES;
     if (data.length < size)
       throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} is truncated in the middle of an entry`);
     const epochs: EpochEntry[] = [];
@@ -93,6 +98,7 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
       lastEpoch: data.readInt32BE(24),
       endOffset: Number(data.readBigInt64BE(28)),
       epochs,
+      isDamaged: (data.readUInt8(36) & DAMAGED) !== 0,
     });
     data = data.subarray(size);
   }

@@ -1,5 +1,6 @@
 /** Tests which replica is elected leader after all brokers have crashed (ADR 0089). */
 import { describe, expect, it } from 'vitest';
+import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -161,6 +162,17 @@ describe('when no replica is known to have all committed records', () => {
     await world.flipBit(id, 4, EPOCH_AT);
     await world.bringBack(1, 2, 3);
     await world.expectAllRecords();
+  });
+
+  it('an intact log is preferred to an equally long one that has lost a batch to corruption', async () => {
+    const world = await Payments.start(2);
+    world.killAll();
+    await world.flipBit(1, 10, BATCH_HEADER_BYTES);
+    await world.losePageCache(2, 5);
+    await world.losePageCache(3, RECORDS);
+    await world.bringBack(1, 2, 3);
+    await world.expectAllRecords();
+    expect(world.machines.map(({ disk }) => intactBatches(disk, PARTITION)[10]!.count)).toEqual([1, 1, 1]);
   });
 
   it('the election waits for a replica that had left the ISR but may have the only copy of some records', async () => {

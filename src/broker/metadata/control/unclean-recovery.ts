@@ -23,7 +23,7 @@ interface Report {
   readonly ends: ReadonlyMap<string, LogEnd> | undefined;
 }
 
-interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs'> {
+interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs' | 'isDamaged'> {
   readonly brokerId: number;
 }
 
@@ -108,7 +108,8 @@ export class UncleanRecovery {
       const report = this.#reports.get(brokerId);
       const end = report?.ends?.get(partitionKey({ topicId, partition: partition.partition }));
       if (end?.leaderEpoch !== leaderEpoch || report?.brokerEpoch !== state.brokers.get(brokerId)?.epoch) return [];
-      return [{ brokerId, lastEpoch: end.lastEpoch, endOffset: end.endOffset, epochs: end.epochs }];
+      const { lastEpoch, endOffset, epochs, isDamaged } = end;
+      return [{ brokerId, lastEpoch, endOffset, epochs, isDamaged }];
     });
   }
 }
@@ -128,7 +129,7 @@ function hasDiverged({ epochs }: Candidate, { lastEpoch, endOffset }: Candidate)
 
 /**
  * Returns the brokers with the most complete logs: those that end in the latest leader epoch, and at the highest offset
- * within that epoch.
+ * within that epoch. Among those, intact logs are preferred.
  */
 function mostComplete(all: readonly Candidate[], { lastKnownElr }: PartitionRegistration): number[] {
   const lastLeader = all.find(({ brokerId }) => brokerId === lastKnownElr[0]);
@@ -136,7 +137,8 @@ function mostComplete(all: readonly Candidate[], { lastKnownElr }: PartitionRegi
   // If retention has deleted all of a log's records, the log has no leader epoch. It still proves that all offsets
   // below its end offset were committed.
   const committed = Math.max(0, ...candidates.map(({ lastEpoch, endOffset }) => (lastEpoch < 0 ? endOffset : 0)));
-  const compare = (a: Candidate, b: Candidate): number => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset;
+  const compare = (a: Candidate, b: Candidate): number =>
+    b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset || Number(a.isDamaged) - Number(b.isDamaged);
   const sorted = candidates.filter(({ endOffset }) => endOffset >= committed).sort(compare);
   return sorted.filter((each) => compare(each, sorted[0]!) === 0).map(({ brokerId }) => brokerId);
 }

@@ -35,7 +35,9 @@ class Crashed extends TestCluster {
       startOffset,
     }));
     const fields = end && [
-      encodeLogEnds([{ topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs }]),
+      encodeLogEnds([
+        { topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs, isDamaged: false },
+      ]),
     ];
     const records = this.#recovery.heartbeat(this.state, this.config, {
       ...{ brokerId, brokerEpoch, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
