@@ -129,3 +129,13 @@ it("a follower that stops fetching still leaves the ISR after its leader's clock
   await world.run(4000);
   expect(world.registration.isr).toEqual([2]);
 });
+
+it('a reboot with a wrong clock is detected once a new broker has run for a minute', async () => {
+  const { world, machine, logStart } = await started();
+  await world.run(1.5 * MINUTE_MS);
+  machine.kill();
+  machine.clockSkewMs = 8 * DAY_MS;
+  world.start(machine);
+  await world.run(MINUTE_MS);
+  expect(logStart()).toBe(0);
+});

@@ -62,7 +62,7 @@ export class ExpiryClock {
    * The clock jump that is currently being ignored. `sinceMs` is the monotonic time at which its grace period began.
    */
   #held: { readonly aheadMs: number; readonly sinceMs: number } | undefined;
-  #nextCheckpointMs: number;
+  #nextCheckpointMs = 0;
 
   constructor(options: ExpiryClockOptions) {
     const { clock, logger, suspendedMs } = options;
@@ -70,7 +70,6 @@ export class ExpiryClock {
     this.#tasks = new BackgroundTasks(clock, logger);
     this.#originMs = clock.now() - clock.monotonic();
     this.#suspendedMs = suspendedMs();
-    this.#nextCheckpointMs = clock.monotonic() + CHECKPOINT_INTERVAL_MS;
   }
 
   /** Restores the clock's state from its checkpoint file. Call this before the logs are loaded. */
