@@ -31,6 +31,8 @@ export interface LogEnd {
  * already used for the list of unreachable brokers.
  */
 const TAG = 10_001;
+/** An optional field with one `isDamaged` byte per entry. It is separate so that earlier builds can ignore it. */
+const DAMAGED_TAG = 10_002;
 /**
  * The encoded size of a `LogEnd` without its epochs: a UUID, three int32 values, an int64, and one byte for the number
  * of epochs.
@@ -39,8 +41,6 @@ const ENTRY_BYTES = 37;
 /** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
-/** The flag for `isDamaged`, which shares a byte with the number of epochs. */
-const DAMAGED = 0x80;
 
 export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
   const ends: LogEnd[] = [];
@@ -58,7 +58,7 @@ export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<
   return ends;
 }
 
-export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
+export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField[] {
   const entries = ends.map((end) => {
     const data = Buffer.alloc(ENTRY_BYTES + end.epochs.length * EPOCH_BYTES);
     data.write(end.topicId, 0, 16, 'base64url');
@@ -66,13 +66,15 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
     data.writeInt32BE(end.leaderEpoch, 20);
     data.writeInt32BE(end.lastEpoch, 24);
     data.writeBigInt64BE(BigInt(end.endOffset), 28);
-    let at = data.writeUInt8(end.epochs.length | (end.isDamaged ? DAMAGED : 0), 36);
+    let at = data.writeUInt8(end.epochs.length, 36);
     for (const { epoch, startOffset } of end.epochs) {
       at = data.writeBigInt64BE(BigInt(startOffset), data.writeInt32BE(epoch, at));
     }
     return data;
   });
-  return { tag: TAG, data: Buffer.concat(entries) };
+  const fields = [{ tag: TAG, data: Buffer.concat(entries) }];
+  const damaged = Buffer.from(ends.map(({ isDamaged }) => Number(isDamaged)));
+  return damaged.includes(1) ? [...fields, { tag: DAMAGED_TAG, data: damaged }] : fields;
 }
 
 /**
@@ -82,9 +84,10 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
 export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEnd[] | undefined {
   let data = fields.find(({ tag }) => tag === TAG)?.data;
   if (data === undefined) return undefined;
+  const damaged = fields.find(({ tag }) => tag === DAMAGED_TAG)?.data;
   const ends: LogEnd[] = [];
   while (data.length > 0) {
-    const size = ENTRY_BYTES + ((data[36] ?? 0) & ~DAMAGED) * EPOCH_BYTES;
+    const size = ENTRY_BYTES + (data[36] ?? 0) * EPOCH_BYTES;
     if (data.length < size)
       throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} is truncated in the middle of an entry`);
     const epochs: EpochEntry[] = [];
@@ -98,7 +101,7 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
       lastEpoch: data.readInt32BE(24),
       endOffset: Number(data.readBigInt64BE(28)),
       epochs,
-      isDamaged: (data.readUInt8(36) & DAMAGED) !== 0,
+      isDamaged: damaged?.[ends.length] === 1,
     });
     data = data.subarray(size);
   }

@@ -100,7 +100,7 @@ export class ControllerChannel {
   }
 
   brokerHeartbeat({ cordonedDirectories, logEnds, ...heartbeat }: BrokerHeartbeatRequest) {
-    const unknownTaggedFields = logEnds && [encodeLogEnds(logEnds)];
+    const unknownTaggedFields = logEnds && encodeLogEnds(logEnds);
     const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
     return this.#request('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
   }

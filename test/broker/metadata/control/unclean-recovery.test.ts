@@ -34,11 +34,11 @@ class Crashed extends TestCluster {
       epoch: Number(epoch),
       startOffset,
     }));
-    const fields = end && [
+    const fields =
+      end &&
       encodeLogEnds([
         { topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs, isDamaged: false },
-      ]),
-    ];
+      ]);
     const records = this.#recovery.heartbeat(this.state, this.config, {
       ...{ brokerId, brokerEpoch, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
       ...{ offlineLogDirs: [], cordonedDirectories: null, logEnds: decodeLogEnds(fields) },
