@@ -292,3 +292,20 @@ describe('background scrubbing', () => {
     expect(await scrubbedAfter(20 * MINUTE_MS)).toBe(4);
   });
 });
+
+describe('a segment that the disk cannot read', () => {
+  it.each([
+    [2, 'warning: broker %d has repaired corrupt records in orders-0'],
+    [1, 'problem: broker %d has corrupt records in orders-0 at offset 0, and found no intact copy'],
+  ])('is found by the scrub with %i replicas', async (brokers, finding) => {
+    const world = await TieredCluster.start({ brokers, configs: NOT_TIERED });
+    await world.write(6);
+    const leader = world.leader();
+    const original = bytesOn(leader);
+    // A disk remaps a bad sector when it is overwritten, so only the first read fails.
+    leader.machine.disk.inject({ operation: 'read', path: new RegExp(`${SEGMENT}$`), code: 'EIO', times: 1 });
+    await world.run(11 * MINUTE_MS);
+    expect(await findings(world)).toContain(finding.replace('%d', String(leader.id)));
+    expect(bytesOn(leader)).toEqual(original);
+  });
+});

@@ -1,5 +1,6 @@
 /** Finds the corrupt ranges of a sealed segment while its log is in use (ADR 0087). */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { codeOf } from '../../../common/platform/failure.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import type { SealedSegment } from '../tiered-log.ts';
 import { type DamageAt, type DamagedPart, findDamage } from './damage.ts';
@@ -34,6 +35,8 @@ export async function scanSealed(
       await scanned(end.position - from);
     }
   } catch (error) {
+    // Bad sectors, and checksum failures on ZFS or Btrfs, are read errors. Their extent is unknown.
+    if (codeOf(error) === 'EIO') return [{ ...end, end: segment.sizeInBytes, nextOffset }];
     // A `KafkaError` means that a batch has an invalid size. The code below finds the extent of the corruption.
     if (!(error instanceof KafkaError)) throw error;
   }
