@@ -309,7 +309,8 @@ export class ReplicaManager {
     const isLost = this.#lostDirectoryIds.includes(assigned);
     const hasLog = this.#logs.get({ topic, partition }) !== undefined || this.#logs.isUnreadable({ topic, partition });
     if (!this.#hasStarted && !isLost && !hasLog) {
-      if (this.#hadLog(topicId, registration, assigned)) this.#missing.set(name, { topicId, directoryId: assigned });
+      if (this.#hadLog(topic, topicId, registration, assigned))
+        this.#missing.set(name, { topicId, directoryId: assigned });
     }
     if (this.#missing.get(name)?.topicId === topicId) {
       // The replica stays offline unless an unclean election has chosen another leader from which it can replicate.
@@ -342,21 +343,22 @@ export class ReplicaManager {
    * the data loss. Returns false if another replica is in sync or eligible to become the leader, because the records
    * can then be copied from that replica.
    */
-  #hadLog(topicId: string, registration: PartitionRegistration, assigned: string): boolean {
+  #hadLog(topic: string, topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
     const { isr, elr, lastKnownElr, leaderEpoch } = atStart ?? registration;
     if ([...isr, ...elr, ...lastKnownElr].some((replica) => replica !== this.#localBrokerId)) return false;
-    if (this.#followedImage !== undefined) {
-      const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
-      return followed?.replicas.includes(this.#localBrokerId) === true;
-    }
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
     const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
     // A log that never reached the disk cannot be restored. It must be recreated, because unclean recovery waits for
     // every replica's log before it elects one that has the records. Without the ELR feature, however, the last
     // replica stays in the ISR, and its empty log would be elected without a comparison.
-    const wasNeverFlushed = places.length > 0 && places.every(({ mayHaveLostNewLogs }) => mayHaveLostNewLogs);
+    const tp = { topic, partition: registration.partition };
+    const wasNeverFlushed = places.length > 0 && places.every(({ path }) => this.#logs.mayHaveLostNewLog(tp, path));
     if (wasNeverFlushed && registration.replicas.length > 1 && registration.isr.length === 0) return false;
+    if (this.#followedImage !== undefined) {
+      const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
+      return followed?.replicas.includes(this.#localBrokerId) === true;
+    }
     // A leader epoch above 0 shows that the log must have existed. At epoch 0, the broker may have crashed after the
     // topic was created but before its logs were.
     if (leaderEpoch > 0) return true;

@@ -128,6 +128,17 @@ it('the last in-sync replica recreates a log that was lost before the first chec
   expect(namesOf(replicas)).toEqual(['orders-0']);
 });
 
+it.each([
+  ['was removed and added again since the last checkpoint', imageWith([1], 1, RECOVERING)],
+  ['is newer than a checkpoint whose metadata image is unknown', null],
+])('the last in-sync replica recreates a lost log that %s', async (_, followedImage) => {
+  const fs = new MemoryFileSystem();
+  await fs.makeDirectory('/a');
+  await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\npayments 0 5\n');
+  const { replicas } = await start(imageWith([1], 1, RECOVERING), followedImage, fs);
+  expect(namesOf(replicas)).toEqual(['orders-0']);
+});
+
 it('the last in-sync replica stays offline if its missing log was checkpointed or is on an absent disk', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/a');

@@ -48,7 +48,8 @@ export class LogDirectory {
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
   #wasCleanlyClosed = false;
-  #wasCheckpointed = false;
+  /** The names of the partitions that the high watermark checkpoint listed at startup. */
+  #checkpointedAtStart: ReadonlySet<string> = new Set();
   #previousBrokerEpoch = -1;
   #keptWrites = false;
   #epochBeforeKill = NO_BROKER_EPOCH;
@@ -86,11 +87,12 @@ export class LogDirectory {
   }
 
   /**
-   * Whether the directory may have lost power before its first high watermark checkpoint. Until that checkpoint flushes
-   * the directory, a power failure can remove whole logs.
+   * Whether the directory may have lost power before the log's first high watermark checkpoint. Until that checkpoint
+   * flushes the directory, a power failure can remove the whole log.
    */
-  get mayHaveLostNewLogs(): boolean {
-    return !(this.isOffline || this.#wasCleanlyClosed || this.#keptWrites || this.#wasCheckpointed);
+  mayHaveLostNewLog(tp: TopicPartition): boolean {
+    if (this.isOffline || this.#wasCleanlyClosed || this.#keptWrites) return false;
+    return !this.#checkpointedAtStart.has(partitionName(tp));
   }
 
   /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
@@ -199,7 +201,7 @@ export class LogDirectory {
     // the next one would wrongly assume that the logs are still complete.
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
-    this.#wasCheckpointed = this.#checkpoints.get(HIGH_WATERMARKS)!.size > 0;
+    this.#checkpointedAtStart = new Set(this.#checkpoints.get(HIGH_WATERMARKS)!.keys());
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {
       this.#wasCleanlyClosed = true;

@@ -179,14 +179,18 @@ export class LogManager {
     return this.#opener.openFiles;
   }
 
-  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed' | 'mayHaveLostNewLogs'>[] {
-    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed, mayHaveLostNewLogs }) => ({
+  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
+    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
       path,
       id,
       isOffline,
       wasCleanlyClosed,
-      mayHaveLostNewLogs,
     }));
+  }
+
+  /** Whether a power failure can explain why a log is missing from the log directory at `path`. */
+  mayHaveLostNewLog(tp: TopicPartition, path: string): boolean {
+    return this.#directories.all.some((home) => home.path === path && home.mayHaveLostNewLog(tp));
   }
 
   /**
