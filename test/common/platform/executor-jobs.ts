@@ -1,6 +1,7 @@
 /**
  * Defines the jobs used by the executor tests. This module is also the entry point of the worker threads that run them.
  */
+import { getPriority } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import type { Job } from '../../../src/common/platform/workers/executor.ts';
 import { serveJobs } from '../../../src/common/platform/workers/worker-host.ts';
@@ -60,6 +61,14 @@ export const flip: Job<Uint8Array, Uint8Array> = {
   },
 };
 
+export const priority: Job<null, number> = {
+  name: 'priority',
+  *run() {
+    yield;
+    return getPriority();
+  },
+};
+
 interface Plain {
   readonly name: string;
   readonly message: string;
@@ -71,4 +80,4 @@ export const errors: ErrorCodec<Plain> = {
   decode: ({ name, message }) => (name === 'RangeError' ? new RangeError(message) : new Error(message)),
 };
 
-if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip], errors);
+if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, priority], errors);

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -8,7 +8,7 @@ import { type Executor, InlineExecutor } from '../../../src/common/platform/work
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../../src/common/platform/workers/worker-executor.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { bundle } from '../../support/worker.ts';
-import { die, double, eat, errors, fail, flip, hold } from './executor-jobs.ts';
+import { die, double, eat, errors, fail, flip, hold, priority } from './executor-jobs.ts';
 
 let directory: string;
 let file: string;
@@ -121,6 +121,13 @@ describe('a worker thread executor', () => {
     long.open();
     await Promise.all([...held, ...heldLong]);
     expect(short.words[1]).toBe(3);
+  });
+
+  it.runIf(process.platform === 'linux')('lowers the priority of long jobs, and of nothing else', async () => {
+    const executor = workers();
+    const normal = getPriority();
+    expect(await executor.run(priority, null, { isLong: true })).toBe(Math.min(normal + 10, 19));
+    expect([await executor.run(priority, null), getPriority()]).toEqual([normal, normal]);
   });
 
   it('runs queued jobs in order', async () => {

@@ -17,7 +17,7 @@ export interface WorkerExecutorOptions {
   /**
    * The number of threads for short jobs. Default: one per core, up to four. No core is reserved for the event loop,
    * because these threads are idle whenever they are waiting for the event loop to give them jobs. Each long job gets
-   * an additional thread.
+   * an additional, low-priority thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
@@ -71,7 +71,7 @@ export class WorkerExecutor implements Executor {
         this.#largeJobsByClient.run(client, () => this.#runLarge(job, input, signal)),
         signal,
       );
-    const thread = isLong ? this.#take() : await this.#turn(client, signal);
+    const thread = isLong ? this.#take(true) : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
     const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
     return abandonable(running, signal);
@@ -148,20 +148,20 @@ export class WorkerExecutor implements Executor {
   }
 
   /** The most recently used idle thread, or a new one. */
-  #take(): WorkerThread {
-    const free = [...this.#idle].at(-1);
+  #take(isBackground = false): WorkerThread {
+    const free = [...this.#idle].findLast(([thread]) => thread.isBackground === isBackground);
     if (free !== undefined) {
       const [thread, timer] = free;
       clearTimeout(timer);
       this.#idle.delete(thread);
       return thread;
     }
-    return this.#start();
+    return this.#start(isBackground);
   }
 
-  #start(): WorkerThread {
+  #start(isBackground = false): WorkerThread {
     const { file, errors, maxHeapMb = MAX_HEAP_MB } = this.#options;
-    const thread = new WorkerThread({ file, errors, maxHeapMb, onGone: (gone) => this.#forget(gone) });
+    const thread = new WorkerThread({ file, errors, maxHeapMb, isBackground, onGone: (gone) => this.#forget(gone) });
     this.#all.add(thread);
     return thread;
   }

@@ -1,5 +1,6 @@
 /** Runs inside a worker thread and executes its jobs one after another. */
-import { parentPort } from 'node:worker_threads';
+import { constants, getPriority, setPriority } from 'node:os';
+import { parentPort, workerData } from 'node:worker_threads';
 import { type Job, runToEnd } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
@@ -9,6 +10,7 @@ type AnyJob = Job<any, unknown>;
 /** Runs the jobs that are sent to this thread. Call it once, in the worker's entry point. */
 export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
   if (parentPort === null) throw new Error('serveJobs() must run in a worker thread');
+  if (workerData?.isBackground === true) lowerPriority();
   const port = parentPort;
   const byName = new Map(jobs.map((job) => [job.name, job]));
   port.on('message', ({ job, input }: JobMessage) => {
@@ -22,6 +24,17 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
     }
     port.postMessage(outcome, 'output' in outcome ? memoryOf(outcome.output) : []);
   });
+}
+
+/** Only Linux has a priority per thread. Elsewhere, `setPriority` would affect the whole process. */
+function lowerPriority(): void {
+  if (process.platform !== 'linux') return;
+  const { PRIORITY_BELOW_NORMAL, PRIORITY_LOW } = constants.priority;
+  try {
+    setPriority(Math.min(getPriority() + PRIORITY_BELOW_NORMAL, PRIORITY_LOW));
+  } catch {
+    // A sandbox may forbid the call, in which case the thread keeps its priority.
+  }
 }
 
 /**

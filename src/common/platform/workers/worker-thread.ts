@@ -7,6 +7,8 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 const YOUNG_GENERATION_MB = 6;
 
 export interface WorkerThreadOptions {
+  /** Lowers the thread's priority on Linux, so that it does not take the CPU from the event loop. */
+  readonly isBackground?: boolean;
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
   /**
@@ -19,6 +21,7 @@ export interface WorkerThreadOptions {
 }
 
 export class WorkerThread {
+  readonly isBackground: boolean;
   readonly #worker: Worker;
   readonly #errors: Pick<ErrorCodec, 'decode'>;
   #job:
@@ -26,12 +29,14 @@ export class WorkerThread {
     | undefined;
   #isGone = false;
 
-  constructor({ file, errors, maxHeapMb, onGone }: WorkerThreadOptions) {
+  constructor({ file, errors, maxHeapMb, isBackground = false, onGone }: WorkerThreadOptions) {
+    this.isBackground = isBackground;
     this.#errors = errors;
     // Do not let the worker inherit the process's command-line flags, which may enable a loader or a debugger.
     this.#worker = new Worker(file, {
       name: 'samsa-worker',
       execArgv: [],
+      workerData: { isBackground },
       resourceLimits: { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
     this.#worker.unref();
