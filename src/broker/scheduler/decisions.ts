@@ -17,7 +17,7 @@ const RECEIPTS_KEPT = 10;
  * The size limit for batches in the scheduler's log. It is small because delivering one message requires reading the
  * whole batch that contains it.
  */
-const BATCH_BYTES = 16 * 1024;
+export const BATCH_BYTES = 16 * 1024;
 const RECORD_OVERHEAD_BYTES = 64;
 
 export interface Situation {

@@ -30,6 +30,8 @@ const MAX_BYTES = 256 * 1024;
  * of all targets are aligned, so that their appends can be replicated by the same fetch requests.
  */
 const INTERVAL_MS = 40;
+/** How long before its due time a message is prefetched. It must exceed the interval between calls to `refresh`. */
+const PREFETCH_MS = 3000;
 const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
 /**
@@ -88,11 +90,16 @@ export interface SchedulerLog {
    * commit.
    */
   apply(records: readonly SchedulerRecord[]): Promise<void>;
-  /**
-   * Returns a function that reads the scheduled message at a given offset. The function caches the last batch that it
-   * read.
-   */
-  reader(): (offset: number) => Promise<ScheduledMessage>;
+  reader(): MessageReader;
+  /** Loads the message at `offset` into the page cache. */
+  prefetch(offset: number): Promise<void>;
+}
+
+/** Reads scheduled messages by offset, and caches the last batch that it read. */
+export interface MessageReader {
+  read(offset: number): Promise<ScheduledMessage>;
+  /** Returns the cached batch to the buffer pool. The messages remain valid. */
+  release(): void;
 }
 
 /** The delivery progress for one target partition. It is kept only in the memory of the current leader. */
@@ -102,6 +109,8 @@ interface Progress {
   isRunning: boolean;
   /** The time at which delivery of the most recent batch started, according to the expiry clock. */
   beganMs: number;
+  /** The messages that are due up to this time have been prefetched. */
+  prefetchedMs: number;
   /**
    * The maximum number of messages in the next batch. It is reduced after the target rejects a batch, to isolate the
    * message that caused the rejection.
@@ -120,6 +129,7 @@ export class Deliveries {
    */
   readonly #producers = new Map<string, Omit<Delivery, 'ids'> & TargetKey>();
   readonly #stopping = new AbortController();
+  #isPrefetching = false;
 
   constructor(state: SchedulerState, log: SchedulerLog, ports: DeliveryPorts) {
     this.#state = state;
@@ -149,6 +159,34 @@ export class Deliveries {
     for (const target of this.#state.targets) this.#arm(target);
     const { topicsById } = this.#ports.image();
     for (const [name, { topicId }] of this.#producers) if (!topicsById.has(topicId)) this.#producers.delete(name);
+    if (!this.#isPrefetching) void this.#prefetch();
+  }
+
+  /**
+   * Prefetches the messages that will soon be due. After a long delay they are no longer in the page cache, and a batch
+   * would wait for one disk read per message.
+   */
+  async #prefetch(): Promise<void> {
+    const { index } = this.#state;
+    const { clock, expiryClock } = this.#ports;
+    const nextTurn = () => new Promise<void>((resolve) => clock.nextTurn(resolve));
+    this.#isPrefetching = true;
+    for (const [target, progress] of this.#progress) {
+      const nowMs = expiryClock.now();
+      // Skip targets that have nothing due soon, or that have a backlog.
+      if (Math.abs(index.nextDueMs(target.number) - nowMs) > PREFETCH_MS) continue;
+      await nextTurn();
+      const fromMs = Math.max(nowMs, progress.prefetchedMs);
+      for (const id of index.due(target.number, nowMs + PREFETCH_MS, 2 * MAX_MESSAGES)) {
+        const entry = index.get(id);
+        if (entry === undefined || entry.dueMs <= fromMs || this.#stopping.signal.aborted) continue;
+        progress.prefetchedMs = entry.dueMs;
+        // The delivery reads the message again, and reports any error.
+        await this.#log.prefetch(entry.offset).catch(() => {});
+        await nextTurn();
+      }
+    }
+    this.#isPrefetching = false;
   }
 
   /** Returns the time at which delivery of the target's next batch should start. */
@@ -241,7 +279,7 @@ export class Deliveries {
   async #begin(target: Target, topic: TopicImage, progress: Progress): Promise<ScheduledMessage[]> {
     const { clock, expiryClock, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
-    const read = this.#log.reader();
+    const { read, release } = this.#log.reader();
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
     progress.beganMs = expiryClock.now();
@@ -262,6 +300,7 @@ export class Deliveries {
       if (room < 0 && chosen.size > 0) break;
       chosen.set(id, message);
     }
+    release();
     if (chosen.size === 0) return [];
     const name = partitionKey(target.key);
     const producer = this.#producers.get(name) ?? {
@@ -283,9 +322,10 @@ export class Deliveries {
   async #resume({ delivery }: Target): Promise<ScheduledMessage[]> {
     // Wait for all earlier writes to be committed, because the delivery record may still be uncommitted.
     await this.#log.write(() => []);
-    const read = this.#log.reader();
+    const { read, release } = this.#log.reader();
     const messages: ScheduledMessage[] = [];
     for (const id of delivery!.ids) messages.push(await read(this.#state.index.get(id)!.offset));
+    release();
     return messages;
   }
 
@@ -329,7 +369,7 @@ export class Deliveries {
 
 function newProgress(): Progress {
   const timerMs = Number.POSITIVE_INFINITY;
-  return { timer: undefined, timerMs, isRunning: false, beganMs: 0, maxMessages: MAX_MESSAGES };
+  return { timer: undefined, timerMs, isRunning: false, beganMs: 0, prefetchedMs: 0, maxMessages: MAX_MESSAGES };
 }
 
 function noDelivery({ key }: Target): SchedulerRecord {

@@ -7,9 +7,16 @@ import { partitionName, type TopicPartition } from '../../../protocol/topic-part
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { Shard } from '../coordinator/runtime/shard.ts';
-import { Deliveries, type DeliveryPorts, type SchedulerLog } from './deliveries.ts';
+import { BATCH_BYTES } from './decisions.ts';
+import { Deliveries, type DeliveryPorts, type MessageReader, type SchedulerLog } from './deliveries.ts';
 import { type ScheduledMessage, type SchedulerRecord, schedulerRecordSerde } from './records.ts';
 import { SchedulerState } from './scheduler-state.ts';
+
+/**
+ * A read starts at the batch before the wanted one, so this size covers two batches (see `BATCH_BYTES`) with a single
+ * disk read.
+ */
+const READ_BYTES = 2 * BATCH_BYTES;
 
 export interface ShardHost {
   readonly partition: TopicPartition;
@@ -98,18 +105,31 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     });
   }
 
-  reader(): (offset: number) => Promise<ScheduledMessage> {
+  async prefetch(offset: number): Promise<void> {
+    const { writer, buffers, partition } = this.#host;
+    for (const buffer of (await writer.read(partition, offset, READ_BYTES)).records) buffers.release(buffer);
+  }
+
+  reader(): MessageReader {
     const { writer, buffers, partition } = this.#host;
     const name = partitionName(partition);
     let held: readonly Buffer[] = [];
     let batch: BatchView | undefined;
-    return async (offset) => {
+    const release = (): void => {
+      batch = undefined;
+      for (const buffer of held) buffers.release(buffer);
+      held = [];
+    };
+    const read = async (offset: number): Promise<ScheduledMessage> => {
       if (batch === undefined || offset < batch.baseOffset || offset > batch.lastOffset) {
-        batch = undefined;
-        for (const buffer of held) buffers.release(buffer);
-        held = [];
+        release();
         if (offset >= writer.logEndOffset(partition)) await this.write(() => []);
-        held = (await writer.read(partition, offset, 1)).records;
+        try {
+          held = (await writer.read(partition, offset, READ_BYTES)).records;
+        } catch {
+          // The read may have failed because a later batch is corrupt.
+          held = (await writer.read(partition, offset, 1)).records;
+        }
         [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
       }
       const found = batch && copyRecord(batch, offset);
@@ -117,6 +137,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
       if (decoded?.kind === 'message' && decoded.value !== null) return decoded.value;
       throw new CorruptBatchError(name, offset, 'the scheduled message is missing');
     };
+    return { read, release };
   }
 }
 

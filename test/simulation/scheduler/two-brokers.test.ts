@@ -2,10 +2,11 @@
  * Tests delayed messages on two brokers: producers that do not wait for a response, clock jumps, quotas and delivery
  * latency.
  */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import * as api from '../../support/apis.ts';
 import { ObservedCluster } from '../observed-cluster.ts';
@@ -90,4 +91,18 @@ it('a steady stream of due messages is delivered on time, in a small number of b
   expect(Math.min(...lateness)).toBeGreaterThanOrEqual(0);
   expect(Math.max(...lateness)).toBeLessThan(50);
   expect(delivered.length).toBeLessThan(50);
+});
+
+it('a message is prefetched once, shortly before it is due, and is delivered even if that fails', async () => {
+  const prefetch = vi.spyOn(SchedulerShard.prototype, 'prefetch').mockRejectedValue(new Error('EIO'));
+  onTestFinished(() => prefetch.mockRestore());
+  const world = await ObservedCluster.start([1, 2], SETTINGS);
+  await world.finish(new Producer(world.client).send('orders', [{ value: 'later', delayMs: 10_000 }]));
+  await world.run(5000);
+  expect(prefetch).not.toHaveBeenCalled();
+  await world.run(4500);
+  expect(prefetch).toHaveBeenCalledOnce();
+  expect(world.log(1).logEndOffset).toBe(0);
+  await world.run(1000);
+  expect(world.log(1).logEndOffset).toBe(1);
 });
