@@ -291,7 +291,7 @@ export const suites = {
     programs: ['recipes/recipes.mjs'],
   },
   delayed: {
-    does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness',
+    does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness when cold',
     programs: ['delayed/delayed.mjs'],
   },
   'delayed-kafka': {
