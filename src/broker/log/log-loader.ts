@@ -346,12 +346,14 @@ class LogLoader {
   }
 
   async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
-    const { clock, config, highWatermark = 0 } = this.#options;
+    const { clock, config, wasCleanlyClosed } = this.#options;
+    // Only a clean shutdown records where the log ended. After a crash, a truncation may explain any gap.
+    const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0 && !this.#mayHaveGaps;
     const recovery = new SegmentRecovery(segment, {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
       limit,
-      gapsBelow: this.#mayHaveGaps ? Number.POSITIVE_INFINITY : Math.max(this.#recoveryPoint, highWatermark),
+      gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       logger: this.#logger,
       producers: this.#producers,
       epochs: this.#epochs,

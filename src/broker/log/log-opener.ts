@@ -125,7 +125,6 @@ export class LogOpener {
       isNew,
       recoveryPoint: home.recoveryPoint(topicPartition),
       logStartOffset: home.logStart(topicPartition),
-      highWatermark: home.highWatermark(topicPartition) ?? 0,
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,

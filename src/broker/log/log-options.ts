@@ -32,8 +32,6 @@ export interface LogOptions {
    */
   readonly recoveryPoint?: number;
   readonly logStartOffset?: number;
-  /** The checkpointed high watermark, which shows recovery that the log has reached this offset. */
-  readonly highWatermark?: number;
   /**
    * The highest offset known to be committed, which the loaded log must reach. If a batch below it is corrupt, loading
    * fails instead of truncating the log.

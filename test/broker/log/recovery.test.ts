@@ -376,7 +376,6 @@ describe('recovery', () => {
 
 describe('the base offset of the last batch, which has no checksum,', () => {
   it.each([
-    ['too high after a crash', 66, { keptWrites: true }],
     ['too high after a graceful shutdown', 66, { wasCleanlyClosed: true, recoveryPoint: 3 }],
     ['too low after a graceful shutdown', 0, { wasCleanlyClosed: true, recoveryPoint: 3 }],
   ])('is detected as corrupt if it is %s', async (_, baseOffset, options) => {
@@ -395,10 +394,10 @@ describe('the base offset of the last batch, which has no checksum,', () => {
 
   it.each([
     [[0, 66], { wasCompacted: true }],
-    [[0, 66], { highWatermark: 67 }],
-    [[0, 66], { recoveryPoint: 67 }],
+    [[0, 66], { keptWrites: true }],
+    [[0, 66], { wasCleanlyClosed: true, recoveryPoint: 67 }],
     [[0, 30, 66], {}],
-  ])('may follow a compaction gap (offsets %j, %j)', async (offsets, options) => {
+  ])('may follow a gap left by compaction or truncation (offsets %j, %j)', async (offsets, options) => {
     const { log, reopen } = await openLog();
     for (const baseOffset of offsets) await log.appendAsFollower(batch(['a'], { baseOffset }));
     await log.abandon();
