@@ -2,7 +2,7 @@
  * Mixed clusters of Samsa and Apache Kafka: `npm run test:compat -- mixed --full`. Apache Kafka's tools reassign
  * partitions between them while a producer and a consumer run, and the controller fails over between the two kinds.
  *
- *   --only NAME,…    any of: brokers, controllers, quorum, migration, addresses, upgrade
+ *   --only NAME,…    any of: brokers, controllers, quorum, migration, addresses, leaders, upgrade
  *   --kafka          every node is Apache Kafka, to validate the scenarios
  *   --short          brokers without transactions or the second reassignment; one upgrade of three nodes
  *   --static         a static quorum (controller.quorum.voters)
@@ -10,13 +10,16 @@
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { startJavaService } from '../support/java-service.mjs';
 import { quickJvm } from '../support/jvm.mjs';
 import { Cluster } from '../support/nodes.mjs';
+import { Raw } from '../support/raw.mjs';
 import { step, until } from '../support/scenarios.mjs';
 import { clusterClassPath, folder, javaClassPath } from '../support/tools.mjs';
 import { startToolbox } from '../tools/toolbox.mjs';
@@ -32,6 +35,7 @@ const scenarios = {
     await withCluster('from Samsa to Apache Kafka', ['samsa'], (run) => migrate(run, 'kafka'), how);
   },
   addresses: () => withCluster('brokers swap addresses', ['samsa', 'kafka'], exchange, { mayMislead: true }),
+  leaders: () => withCluster('leaders change under load', ['kafka', 'samsa', 'samsa'], shuffleLeaders),
   upgrade: async () => {
     const old = 'kafka-4.3.1';
     const how = { release: fromLevel, settings: guarded };
@@ -235,6 +239,36 @@ async function exchange({ cluster, step, ask }) {
     await Promise.all(nodes.map((node) => node.start()));
     await ask('resume 2');
     await ask('settle 2');
+  });
+}
+
+/** Elects random leaders while the nodes stall briefly, so that the producer's retries arrive late (ADR 0112). */
+async function shuffleLeaders({ cluster, step, ask }) {
+  const ids = cluster.nodes.map(({ id }) => id);
+  const raw = await Raw.connect(cluster.node(1).address);
+  let isDone = false;
+  const stalls = cluster.nodes.map(async (node) => {
+    while (!isDone) {
+      await sleep(randomInt(150));
+      node.silence();
+      await sleep(randomInt(60));
+      node.restore();
+    }
+  });
+  await step('the producer continues through 200 rounds of elections', async () => {
+    for (let round = 0; round < 200; round++) {
+      const partitions = [0, 1, 2, 3].map((partitionIndex) => {
+        const first = randomInt(ids.length);
+        return { partitionIndex, replicas: [...ids.slice(first), ...ids.slice(0, first)] };
+      });
+      await raw.request('AlterPartitionReassignments', 0, { topics: [{ name: 'load', partitions }] });
+      await ask('settle 3');
+      await ask('resume 3');
+    }
+  }).finally(() => {
+    isDone = true;
+    raw.close();
+    return Promise.all(stalls);
   });
 }
 

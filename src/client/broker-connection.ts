@@ -1,3 +1,4 @@
+import { SOFTWARE_NAME } from '../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../protocol/frames.ts';
 import { SASL_HANDSHAKE } from '../../protocol/schema/17-sasl-handshake.ts';
@@ -267,7 +268,7 @@ export class BrokerConnection {
 
   async #learnVersions(): Promise<void> {
     const { requestTimeoutMs } = this.#config;
-    const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1', ...this.address.expected };
+    const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1', ...this.address.expected };
     const frame = await this.#exchange(apiVersionsRequest, NEWEST_API_VERSIONS, body, requestTimeoutMs);
     // If the broker does not support this version of ApiVersions, it responds in the version 0 format and lists the
     // versions that it does support (KIP-511).

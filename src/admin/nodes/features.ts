@@ -1,5 +1,5 @@
 /** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
-import { UpgradeType } from '../../../protocol/constants.ts';
+import { SOFTWARE_NAME, UpgradeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
@@ -41,7 +41,7 @@ export interface FeatureRequest {
  * The features that the queried broker supports, sorted by name, with their finalized levels. Level 0 means disabled.
  */
 export async function listFeatures(cluster: Cluster) {
-  const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' };
+  const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' };
   const response = await (await cluster.any()).send(API_VERSIONS, body);
   throwIfFailed(response, 'the features');
   const finalized = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));

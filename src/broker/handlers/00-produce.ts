@@ -280,6 +280,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
         return;
       }
       checkBatch(records, context.apiVersion);
+      // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
+      if (this.#partition.mayFailOverToKafka && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
       if (isSchedulerRequest(records)) {
         const served = serveClient(this.#partition, records, this.#produce.request, broker);
         this.#respondWith(served.then((result) => ({ result, refusal: null })));

@@ -1,7 +1,7 @@
 /** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic IDs, KIP-595 divergence). */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
-import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
+import { CONSUMER_REPLICA_ID, IsolationLevel, SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
@@ -67,7 +67,14 @@ export const fetch = handler({
       minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
       maxBytes,
       isolation: isolationOf(request),
-      follower: replicaId < 0 ? undefined : { brokerId: replicaId, brokerEpoch: request.replicaState.replicaEpoch },
+      follower:
+        replicaId < 0
+          ? undefined
+          : {
+              brokerId: replicaId,
+              brokerEpoch: request.replicaState.replicaEpoch,
+              isSamsa: context.session.softwareName === SOFTWARE_NAME,
+            },
       throttle: replicaId < 0 ? undefined : broker.replicas.throttles.leader,
       readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
       closestReplica: closestReplicaTo(request, context, broker),

@@ -1,4 +1,6 @@
 /** Envelope (KIP-590): wraps a request that a broker forwards on behalf of a client. */
+
+import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { inMemory } from '../../../protocol/wire/message-part.ts';
@@ -8,7 +10,6 @@ import { contextWithin } from './request-context.ts';
 
 const IPV4_BYTES = 4;
 const IPV6_BYTES = 16;
-const OWN_SOFTWARE = 'samsa';
 
 export const envelope = handler({
   api: ENVELOPE,
@@ -34,7 +35,7 @@ export const envelope = handler({
 export const envelopeOfUser = handler({
   api: ENVELOPE,
   listeners: ['broker'],
-  isAdvertised: (_broker, clientSoftware) => clientSoftware === OWN_SOFTWARE,
+  isAdvertised: (_broker, clientSoftware) => clientSoftware === SOFTWARE_NAME,
   access: { cluster: 'CLUSTER_ACTION' },
   forwarding: 'never',
 

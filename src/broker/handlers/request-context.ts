@@ -53,6 +53,8 @@ export interface RequestContext {
    * for their turn, so that a connection buffers at most one of them at a time.
    */
   responseTurn(): boolean | Promise<boolean>;
+  /** Delays the connection's next request until this one completes. Call it before the handler returns. */
+  holdNextRequest(): void;
   /** Whether the response may refer to regions of log files instead of holding their bytes in memory. */
   readonly acceptsFileRegions: boolean;
   /** Calls `callback` once when the response has been sent or discarded. */
@@ -78,6 +80,7 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     // Forward these methods explicitly, because object spread does not copy methods from the prototype.
     onDisconnect: (callback) => outer.onDisconnect(callback),
     responseTurn: () => outer.responseTurn(),
+    holdNextRequest: () => outer.holdNextRequest(),
     onResponseSent: (callback) => outer.onResponseSent(callback),
     waitEnded: () => outer.waitEnded(),
     ...changes,

@@ -7,6 +7,7 @@ import {
   EARLIEST_PENDING_UPLOAD_TIMESTAMP,
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
+  SOFTWARE_NAME,
 } from '../../../protocol/constants.ts';
 import { errorName, KafkaError } from '../../../protocol/errors.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
@@ -58,7 +59,8 @@ export function openFetchers(
     clock,
     timeoutMs: config.brokerSessionTimeoutMs,
     broker: (id) => metadata.image().brokers.get(id),
-    probe: (id) => brokerClient.send(id, API_VERSIONS, { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' }),
+    probe: (id) =>
+      brokerClient.send(id, API_VERSIONS, { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' }),
   });
   life.unreachableBrokers = () => reachability.check();
   return new Fetchers({

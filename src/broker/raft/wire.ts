@@ -1,4 +1,6 @@
 /** Converts Raft requests and responses between their internal form and Kafka's protocol messages. */
+
+import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { errorName } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
@@ -33,7 +35,6 @@ export interface Exchange<A extends RaftApi, Req extends Message = Message, Res 
 export type Exchanged = { readonly [A in RaftApi]: Exchange<A> };
 
 const KRAFT_VERSION = 'kraft.version';
-const NAME = 'samsa';
 
 /** Type-checks an exchange against its schemas, then erases the schema types. */
 function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
@@ -213,7 +214,7 @@ export const exchanges: Exchanged = {
   apiVersions: exchange<'apiVersions', typeof apiVersionsRequest, typeof apiVersionsResponse>({
     request: apiVersionsRequest,
     response: apiVersionsResponse,
-    encode: () => ({ clientSoftwareName: NAME, clientSoftwareVersion: NAME }),
+    encode: () => ({ clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_NAME }),
     decode({ errorCode, supportedFeatures }) {
       const kraft = supportedFeatures.find(({ name }) => name === KRAFT_VERSION);
       return {

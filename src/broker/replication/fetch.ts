@@ -33,7 +33,9 @@ export interface FetchOptions {
   readonly maxBytes: number;
   readonly isolation: Isolation;
   /** Set for follower fetches. `brokerEpoch` is −1 if the follower did not send its epoch. */
-  readonly follower: { readonly brokerId: number; readonly brokerEpoch: number } | undefined;
+  readonly follower:
+    | { readonly brokerId: number; readonly brokerEpoch: number; readonly isSamsa?: boolean }
+    | undefined;
   /** The replication throttle. Applies only to follower fetches. */
   readonly throttle: ReplicationThrottle | undefined;
   /** Whether this fetch may be served by a follower as well as by the leader. */
@@ -374,6 +376,7 @@ export class Fetch extends SyncPromise<FetchReads> {
       fetchOffset,
       logStartOffset,
       brokerEpoch: follower.brokerEpoch,
+      isSamsa: follower.isSamsa,
       leaderEndOffset: endOffset,
     });
     return read;

@@ -5,6 +5,8 @@ export interface FollowerFetch {
   readonly logStartOffset: number;
   /** The follower's broker epoch; −1 if it did not send one. */
   readonly brokerEpoch: number;
+  /** Whether the follower identified itself as Samsa. */
+  readonly isSamsa?: boolean | undefined;
   readonly leaderEndOffset: number;
 }
 
@@ -19,6 +21,8 @@ export class FollowerProgress {
   logEndOffset = UNKNOWN_OFFSET;
   /** The broker epoch from the follower's latest fetch, or undefined if it has not fetched yet. */
   brokerEpoch: number | undefined;
+  /** Whether the follower is known to be Samsa; false until its first fetch. */
+  isSamsa = false;
   #lastFetchMs = NEVER;
   /** The leader's log end offset at the last fetch. */
   #lastLeaderEndOffset = 0;
@@ -37,7 +41,10 @@ export class FollowerProgress {
    * leader had at the time of the previous fetch. Under continuous writes, it might never reach the leader's current
    * log end offset.
    */
-  fetched({ fetchOffset, logStartOffset, brokerEpoch, leaderEndOffset }: FollowerFetch, nowMs: number): void {
+  fetched(
+    { fetchOffset, logStartOffset, brokerEpoch, isSamsa = false, leaderEndOffset }: FollowerFetch,
+    nowMs: number,
+  ): void {
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, nowMs);
     else if (fetchOffset >= this.#lastLeaderEndOffset) {
       this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, this.#lastFetchMs);
@@ -45,6 +52,7 @@ export class FollowerProgress {
     this.logStartOffset = logStartOffset;
     this.logEndOffset = fetchOffset;
     this.brokerEpoch = brokerEpoch;
+    this.isSamsa = isSamsa;
     this.#lastLeaderEndOffset = Math.max(this.#lastLeaderEndOffset, leaderEndOffset);
     this.#lastFetchMs = nowMs;
   }

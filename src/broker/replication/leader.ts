@@ -195,6 +195,11 @@ export class Leader {
     for (const follower of this.#followers) if (this.isInSync(follower.brokerId)) yield follower;
   }
 
+  /** Whether the next leader could be an Apache Kafka broker. */
+  get mayFailOverToKafka(): boolean {
+    return this.#followers.some(({ isSamsa, brokerId }) => !isSamsa && this.#maximalIsr.includes(brokerId));
+  }
+
   // In-sync replicas
 
   /**

@@ -120,6 +120,11 @@ export class Partition {
     return this.#registration.isr.includes(this.#ports.localBrokerId);
   }
 
+  /** See `Leader.mayFailOverToKafka`. False if this replica is not the leader. */
+  get mayFailOverToKafka(): boolean {
+    return this.#leader?.mayFailOverToKafka ?? false;
+  }
+
   get hasOtherReplicas(): boolean {
     return this.#registration.replicas.length > 1;
   }

@@ -12,7 +12,7 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { registerSecondBroker, SECOND } from '../../support/second-broker.ts';
 import { startTestBrokerOn, WITH_CONTROLLER } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
-import { batch, NOW } from '../log/fixture.ts';
+import { batch, NOW, produced as sequenced } from '../log/fixture.ts';
 
 const PREFERRED = 0;
 const SHORT_LAG = { 'replica.lag.time.max.ms': '300', 'replica.fetch.wait.max.ms': '300' };
@@ -89,7 +89,7 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     });
     expect(elected.replicaElectionResults[0]!.partitionResult[0]!.errorCode).toBe(ErrorCode.NONE);
   };
-  return { samsa, client, clock, timingOut, produce, produceTo, follow, reassign, elect };
+  return { samsa, client, follower, clock, timingOut, produce, produceTo, follow, reassign, elect };
 }
 
 function hasParked({ name, samples }: MetricFamily): boolean {
@@ -99,6 +99,31 @@ function hasParked({ name, samples }: MetricFamily): boolean {
 async function topicIdOf(client: RawClient): Promise<string> {
   return (await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] })).topics[0]!.topicId;
 }
+
+describe('an idempotent producer with three requests in flight', () => {
+  it.each([
+    { software: 'samsa', baseOffsets: [0, 1, 2], outcome: 'has all of them appended if the follower is Samsa' },
+    // Apache Kafka's replica fetcher does not identify itself.
+    { software: undefined, baseOffsets: [0, -1, -1], outcome: 'leaves one batch for Apache Kafka to deduplicate' },
+  ])('$outcome', async ({ software, baseOffsets }) => {
+    const { client, follower, follow, elect } = await withFollower();
+    if (software !== undefined) {
+      await follower.request(api.apiVersions, 3, { clientSoftwareName: software, clientSoftwareVersion: '1' });
+    }
+    await follow(0);
+    const responses = [0, 1, 2].map(async (sequence) => {
+      const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: sequenced(7, sequence, ['v']) }] }];
+      const response = await client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+      return response.responses[0]!.partitionResponses[0]!;
+    });
+    const appendedCount = async () => [...batches((await follow(0)).records ?? Buffer.alloc(0))].length;
+    await expect.poll(appendedCount).toBeGreaterThan(Math.max(...baseOffsets));
+    await elect(SECOND, 1);
+    expect(await Promise.all(responses)).toMatchObject(
+      baseOffsets.map((baseOffset) => ({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset })),
+    );
+  });
+});
 
 describe('a partition with a follower', () => {
   it('acknowledges acks=all writes and exposes records to consumers only after the follower has replicated them', async () => {

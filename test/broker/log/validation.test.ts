@@ -168,6 +168,37 @@ describe('a producer', () => {
     });
   });
 
+  it('can retry the batches that it sent to the previous leader, however many the new leader has received', async () => {
+    const { log } = await openLog();
+    for (let at = 0; at < 5; at++) {
+      await log.appendAsFollower(produced(7, at, ['a'], { baseOffset: at, partitionLeaderEpoch: 0 }));
+    }
+    for (let at = 5; at < 50; at++) await append(log, produced(7, at, ['a']), 'client', 1);
+    for (let at = 0; at < 5; at++) {
+      expect(await append(log, produced(7, at, ['a']), 'client', 1)).toMatchObject({
+        baseOffset: at,
+        isDuplicate: true,
+      });
+    }
+    // A new producer epoch reuses the sequence numbers for different records.
+    for (let at = 0; at < 2; at++) {
+      const reused = produced(7, at, ['b'], { producerEpoch: 1 });
+      expect(await append(log, reused, 'client', 1)).toMatchObject({ baseOffset: 50 + at, isDuplicate: false });
+    }
+  });
+
+  it("is not mistaken for retrying the previous leader's batch after its sequence numbers wrap around", async () => {
+    const { log } = await openLog();
+    await log.appendAsFollower(produced(7, 0, ['a'], { baseOffset: 0, partitionLeaderEpoch: 0 }));
+    for (let at = 2 ** 31 - 10; at < 2 ** 31; at++) {
+      await log.appendAsFollower(produced(7, at, ['a'], { baseOffset: at, partitionLeaderEpoch: 1 }));
+    }
+    expect(await append(log, produced(7, 0, ['b']), 'client', 1)).toMatchObject({
+      baseOffset: 2 ** 31,
+      isDuplicate: false,
+    });
+  });
+
   it('that retries a batch in the same event loop tick gets a result for both attempts once the batch is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);

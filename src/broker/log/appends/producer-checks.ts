@@ -69,7 +69,7 @@ export class ProducerChecks {
   ): ProducedBatch | undefined {
     const isFromClient = source.origin === 'client';
     if (entry !== undefined) {
-      const repeated = isFromClient ? findRepeated(entry, batch) : undefined;
+      const repeated = isFromClient ? findRepeated(entry, batch, offset) : undefined;
       if (repeated !== undefined) return repeated;
       if (batch.isControl) {
         this.#checkMarker(entry, batch, source.transactionVersion ?? 0, offset);
@@ -167,10 +167,15 @@ function isInTransaction(entry: ProducerEntry | undefined, { producerEpoch }: Tr
   return entry !== undefined && entry.currentTransactionFirstOffset >= 0 && entry.producerEpoch === producerEpoch;
 }
 
-function findRepeated(entry: ProducerEntry, batch: BatchView): ProducedBatch | undefined {
+function findRepeated(entry: ProducerEntry, batch: BatchView, offset: number): ProducedBatch | undefined {
   if (batch.producerEpoch !== entry.producerEpoch) return undefined;
   const { lastSequence, lastOffsetDelta } = batch;
-  return entry.batches.find((kept) => kept.lastSequence === lastSequence && kept.offsetDelta === lastOffsetDelta);
+  const isSame = (kept: ProducedBatch) => kept.lastSequence === lastSequence && kept.offsetDelta === lastOffsetDelta;
+  const recent = entry.batches.find(isSame);
+  // The previous leader's batches can be old enough for the sequence numbers to have wrapped around.
+  return (
+    recent ?? entry.previousLeaderBatches?.find((kept) => isSame(kept) && offset - kept.lastOffset < MAX_SEQUENCE / 2)
+  );
 }
 
 /** Returns the transaction marker in a control batch, or `undefined` if compaction has removed the batch's record. */

@@ -16,6 +16,11 @@ export interface ProducerEntry {
   readonly currentTransactionFirstOffset: number;
   /** The most recent batches (at most `BATCHES_KEPT`), oldest first. */
   readonly batches: readonly ProducedBatch[];
+  /**
+   * The last batches that the previous leader appended. The producer may retry them after it has sent any number of
+   * later batches to the new leader (ADR 0112). Snapshots do not store them.
+   */
+  readonly previousLeaderBatches?: readonly ProducedBatch[] | undefined;
 }
 
 export const NO_EPOCH = -1;

@@ -29,6 +29,9 @@ interface MutableEntry {
   lastTimestamp: number;
   currentTransactionFirstOffset: number;
   batches: ProducedBatch[];
+  previousLeaderBatches?: readonly ProducedBatch[] | undefined;
+  /** The leader epoch of the producer's last batch, or `NO_EPOCH` if it is unknown. */
+  leaderEpoch: number;
 }
 
 interface Completed {
@@ -71,7 +74,11 @@ export class ProducerState {
     this.#unreplicated.clear();
     this.#endOffset = offset;
     for (const entry of entries) {
-      this.#producers.set(integerKey(entry.producerId), { ...entry, batches: [...entry.batches] });
+      this.#producers.set(integerKey(entry.producerId), {
+        ...entry,
+        batches: [...entry.batches],
+        leaderEpoch: NO_EPOCH,
+      });
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
     }
@@ -113,7 +120,11 @@ export class ProducerState {
     if (batch.isControl) return this.#applyMarker(batch);
     const entry = this.#entry(producerId);
     setEpoch(entry, batch.producerEpoch);
-    const { lastSequence, lastOffset, baseOffset, maxTimestamp } = batch;
+    const { lastSequence, lastOffset, baseOffset, maxTimestamp, partitionLeaderEpoch } = batch;
+    if (entry.leaderEpoch !== partitionLeaderEpoch) {
+      entry.leaderEpoch = partitionLeaderEpoch;
+      if (entry.batches.length > 0) entry.previousLeaderBatches = [...entry.batches];
+    }
     if (entry.batches.length === BATCHES_KEPT) entry.batches.shift();
     entry.batches.push({ lastSequence, lastOffset, offsetDelta: lastOffset - baseOffset, timestamp: maxTimestamp });
     entry.lastTimestamp = maxTimestamp;
@@ -201,6 +212,8 @@ export class ProducerState {
         lastTimestamp: -1,
         currentTransactionFirstOffset: NO_OFFSET,
         batches: [],
+        previousLeaderBatches: undefined,
+        leaderEpoch: NO_EPOCH,
       };
       this.#producers.set(integerKey(producerId), entry);
     }
@@ -212,4 +225,5 @@ function setEpoch(entry: MutableEntry, producerEpoch: number): void {
   if (entry.producerEpoch === producerEpoch) return;
   entry.producerEpoch = producerEpoch;
   entry.batches = [];
+  entry.previousLeaderBatches = undefined;
 }

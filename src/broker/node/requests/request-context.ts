@@ -101,6 +101,10 @@ export class ConnectionRequestContext implements RequestContext {
     return this.#turn.comes();
   }
 
+  holdNextRequest(): void {
+    this.#turn.holdNext();
+  }
+
   /** Throttles the connection for `ms` milliseconds (see `ResponseTurn.pause`). */
   pause(ms: number): void {
     this.#turn.pause(ms);
