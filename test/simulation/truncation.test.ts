@@ -86,3 +86,25 @@ it('the unreplicated records of a crashed leader are saved to a file that later 
   await world.run(75_000);
   expect(saved(world, `${SEGMENT}.truncated`)).toBeNull();
 });
+
+it.each(['stop', 'kill', 'losePower'] as const)(
+  'an empty partition keeps its offsets after a reassignment and a restart (%s)',
+  async (how) => {
+    const world = await ObservedCluster.start([2]);
+    await world.produce('a', 'b');
+    const link = await world.finish(world.client.at({ host: 'node2', port: 9092 }));
+    const deleted = [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 2 }] }];
+    await world.finish(link.send(api.deleteRecords, { topics: deleted, timeoutMs: 5000 }));
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas: [1] }] }];
+    await world.finish(link.send(api.alterPartitionReassignments, { topics }));
+    await world.run(10_000);
+    expect(world.registration.replicas).toEqual([1]);
+    const { machine, broker } = world.node(1);
+    if (how === 'stop') await world.finish(broker.stop());
+    if (how === 'losePower') machine.losePower();
+    else machine.kill();
+    world.start(machine);
+    await world.run(20_000);
+    expect([world.log(1).logStartOffset, world.log(1).logEndOffset]).toEqual([2, 2]);
+  },
+);

@@ -65,6 +65,10 @@ export class LogShortener {
       await log.removeAllRecords(offset);
       log.moveStartTo(offset);
     });
+    if (offset === 0) return;
+    // The segment's file name is the only record of an empty log's offset. Without it, the log would restart at 0.
+    await log.activate();
+    await log.syncTruncation();
   }
 
   /**
