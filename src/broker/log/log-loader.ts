@@ -123,8 +123,12 @@ class LogLoader {
       if (cleanEnd !== undefined && (this.#recoveryPoint === 0 || cleanEnd === this.#recoveryPoint)) {
         logEndOffset = cleanEnd;
         await this.#loadProducers(logEndOffset, true);
+      } else if (cleanEnd !== undefined) {
+        // Only the last segment is in doubt. Recovering the others would mistake a gap between them for a lost write.
+        logEndOffset = await this.#recover(this.#segments.last()![0]);
       } else {
-        logEndOffset = await this.#recover();
+        // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
+        logEndOffset = await this.#recover(wasCleanlyClosed ? 0 : this.#recoveryPoint);
       }
       if (logEndOffset < logStartOffset) {
         this.#logger.warn(
@@ -301,11 +305,9 @@ class LogLoader {
     return this.#options.wasCompacted === true || this.#options.config.cleanupPolicy.has('compact');
   }
 
-  async #recover(): Promise<number> {
-    const { wasCleanlyClosed, committedOffset = -1 } = this.#options;
+  async #recover(from: number): Promise<number> {
+    const { committedOffset = -1 } = this.#options;
     const recoveryPoint = this.#recoveryPoint;
-    // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
-    const from = wasCleanlyClosed ? 0 : recoveryPoint;
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
     let firstBase = first[0];
     for (const segment of this.#segments.values()) {

@@ -404,3 +404,15 @@ describe('the base offset of the last batch, which has no checksum,', () => {
     expect((await reopen(options)).logEndOffset).toBe(67);
   });
 });
+
+it('a graceful restart after a truncation into a gap keeps the segments that follow an earlier gap', async () => {
+  const { log, reopen } = await openLog();
+  // A gap that does not fit in a relative offset lies between two segments.
+  const far = 2 ** 32;
+  for (const baseOffset of [0, far, far + 9]) await log.appendAsFollower(batch(['a'], { baseOffset }));
+  await log.truncateTo(far + 5);
+  await log.close();
+  const again = await reopen({ wasCleanlyClosed: true, recoveryPoint: log.recoveryPointCheckpoint });
+  expect((await readAll(again)).map(([offset]) => offset)).toEqual([0, far]);
+  expect(again.hasLostRecords).toBe(false);
+});
