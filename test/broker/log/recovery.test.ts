@@ -393,6 +393,23 @@ describe('the base offset of the last batch, which has no checksum,', () => {
   });
 
   it.each([
+    ['starts a leader epoch', 0, 1],
+    ['is in a segment with an earlier gap', 5, 0],
+  ])('is detected as too high after a graceful shutdown if the batch %s', async (_, baseOffset, epoch) => {
+    const { log, fs, reopen } = await openLog();
+    await log.appendAsFollower(batch(['a'], { baseOffset }));
+    await append(log, batch(['b']));
+    const position = log.sizeInBytes;
+    await append(log, batch(['c']), 'client', epoch);
+    await log.close();
+    const bytes = await fs.readFile(LAST);
+    bytes.writeBigInt64BE(66n, position);
+    await fs.writeFile(LAST, bytes);
+    const again = await reopen({ wasCleanlyClosed: true, recoveryPoint: baseOffset + 3 });
+    expect([again.logEndOffset, again.hasLostRecords]).toEqual([baseOffset + 2, true]);
+  });
+
+  it.each([
     [[0, 66], { wasCompacted: true }],
     [[0, 66], { keptWrites: true }],
     [[0, 66], { wasCleanlyClosed: true, recoveryPoint: 67 }],

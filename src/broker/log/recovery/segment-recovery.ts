@@ -24,7 +24,7 @@ export interface SegmentRecoveryOptions {
   readonly epochs: LeaderEpochs;
   /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
-  /** Below this offset, a gap before the log's last batch is attributed to compaction rather than corruption. */
+  /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
   readonly gapsBelow: number;
   /**
    * Tries to repair the segment at the given position, and returns whether valid batches can now be read from there.
@@ -44,7 +44,6 @@ export class SegmentRecovery {
   #largest: TimestampOffset;
   #firstTimestamp: number | undefined;
   #lastIndexed = 0;
-  #hasGaps = false;
   /** The point at which the valid batches scanned so far end. */
   #end: DamageAt;
   #nextProgressLogMs: number;
@@ -125,7 +124,6 @@ export class SegmentRecovery {
     const { baseOffset, lastOffset, maxTimestamp, partitionLeaderEpoch: leaderEpoch } = batch;
     const fault = batchFault(batch, this.#end.offset, this.#segment.baseOffset) ?? this.#offsetFault(batch, next);
     if (fault !== undefined) throw new KafkaError('CORRUPT_MESSAGE', `the batch at byte ${position} has ${fault}`);
-    this.#hasGaps ||= baseOffset > this.#end.offset;
     const aborted = producers.apply(batch);
     if (aborted !== undefined) this.#transactions.append(aborted);
     epochs.observe(leaderEpoch, baseOffset);
@@ -143,18 +141,12 @@ export class SegmentRecovery {
    * The checksum does not cover the base offset, so detect a corrupt one by checking whether the batch overlaps the
    * next batch or segment. The log's last batch has neither, so it must not follow an unexplained gap.
    */
-  #offsetFault(
-    { baseOffset, lastOffset, partitionLeaderEpoch }: BatchView,
-    next: BatchView | undefined,
-  ): string | undefined {
+  #offsetFault({ baseOffset, lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
     const { limit = Number.POSITIVE_INFINITY } = this.#options;
     if (lastOffset >= limit) return `last offset ${lastOffset}, but the next segment starts at ${limit}`;
     const isLast = next === undefined && this.#options.limit === undefined;
-    // A truncation in the middle of a batch leaves a gap before the first batch of the next leader epoch.
-    const mayFollowGap =
-      this.#hasGaps || lastOffset < this.#options.gapsBelow || partitionLeaderEpoch > this.#end.leaderEpoch;
-    if (isLast && baseOffset > offset && !mayFollowGap) {
+    if (isLast && baseOffset > offset && lastOffset >= this.#options.gapsBelow) {
       return `base offset ${baseOffset}, but the next offset is ${offset}`;
     }
     const isContradicted = next !== undefined && next.baseOffset >= offset && next.baseOffset <= lastOffset;
