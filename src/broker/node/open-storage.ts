@@ -131,13 +131,15 @@ export async function openStorage(
 
 /**
  * Whether this broker is missing the log of a partition for which the controller believes it has all committed records.
+ * A log that ends in a corrupt leader epoch also counts, because it cannot be repaired while the replica is eligible.
  */
 function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
   return [...topicsByName.values()].some(({ name: topic, partitions }) =>
-    [...partitions.values()].some(
-      ({ partition, isr, elr }) =>
-        (isr.includes(nodeId) || elr.includes(nodeId)) && logs.get({ topic, partition }) === undefined,
-    ),
+    [...partitions.values()].some(({ partition, isr, elr, leaderEpoch }) => {
+      if (!isr.includes(nodeId) && !elr.includes(nodeId)) return false;
+      const log = logs.get({ topic, partition });
+      return log === undefined || log.plausibleEndOffset(leaderEpoch) < log.logEndOffset;
+    }),
   );
 }
 

@@ -101,6 +101,7 @@ describe('after all brokers are killed', () => {
     'whose machine rebooted': (world, id) => world.losePageCache(id, 5),
     'whose log is truncated by recovery': (world, id) =>
       world.edit(id, (disk) => disk.writeFile(SEGMENT, bytesOf(disk, PARTITION)!.subarray(0, -1))),
+    'whose last batch has a corrupt leader epoch': (world, id) => world.flipBit(id, RECORDS - 1, EPOCH_AT),
     'whose log was removed': (world, id) => world.edit(id, (disk) => disk.remove(`${LOG_DIR}/${PARTITION}`)),
     'whose log ends below its checkpointed high watermark': async (world, id) => {
       await world.keepRecords(id, 5);
