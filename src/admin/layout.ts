@@ -4,7 +4,7 @@ import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
-import { sleep } from '../common/async/sleep.ts';
+import { nextTurn, sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
@@ -99,7 +99,7 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
     const step = search.next();
     if (step.done === true) return step.value;
     if (clock.monotonic() < endMs) continue;
-    await new Promise<void>((resolve) => clock.nextTurn(resolve));
+    await nextTurn(clock);
     endMs = clock.monotonic() + SLICE_MS;
   }
 }

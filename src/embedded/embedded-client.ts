@@ -10,6 +10,7 @@ import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/conne
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
+import { nextTurn } from '../common/async/sleep.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -318,7 +319,7 @@ export abstract class EmbeddedClient {
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();
         // Run the callback at most once per event loop turn.
-        await Promise.race([new Promise<void>((resolve) => this.wallClock.nextTurn(resolve)), isOver]);
+        await Promise.race([nextTurn(this.wallClock), isOver]);
       }
     } finally {
       for (const timer of timers) timer.cancel();

@@ -13,7 +13,7 @@ import { scheduleId } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
-import { sleep } from '../../common/async/sleep.ts';
+import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -169,13 +169,12 @@ export class Deliveries {
   async #prefetch(): Promise<void> {
     const { index } = this.#state;
     const { clock, expiryClock } = this.#ports;
-    const nextTurn = () => new Promise<void>((resolve) => clock.nextTurn(resolve));
     this.#isPrefetching = true;
     for (const [target, progress] of this.#progress) {
       const nowMs = expiryClock.now();
       // Skip targets that have nothing due soon, or that have a backlog.
       if (Math.abs(index.nextDueMs(target.number) - nowMs) > PREFETCH_MS) continue;
-      await nextTurn();
+      await nextTurn(clock);
       const fromMs = Math.max(nowMs, progress.prefetchedMs);
       for (const id of index.due(target.number, nowMs + PREFETCH_MS, 2 * MAX_MESSAGES)) {
         const entry = index.get(id);
@@ -183,7 +182,7 @@ export class Deliveries {
         progress.prefetchedMs = entry.dueMs;
         // The delivery reads the message again, and reports any error.
         await this.#log.prefetch(entry.offset).catch(() => {});
-        await nextTurn();
+        await nextTurn(clock);
       }
     }
     this.#isPrefetching = false;

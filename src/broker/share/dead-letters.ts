@@ -18,6 +18,7 @@ import {
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ExcerptLimits } from '../log/excerpt.ts';
@@ -192,7 +193,7 @@ function awaitOriginals(
  */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
-  await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
+  await nextTurn(ports.clock);
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.

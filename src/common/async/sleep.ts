@@ -18,6 +18,11 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: Tim
   });
 }
 
+/** Yields to other pending work on the event loop. */
+export function nextTurn(clock: Pick<Clock, 'nextTurn'>): Promise<void> {
+  return new Promise((resolve) => clock.nextTurn(resolve));
+}
+
 /**
  * Waits up to `ms` for `work` to finish. If the time runs out, the returned promise resolves anyway and the work is not
  * cancelled.

@@ -3,6 +3,7 @@
  * during startup are not blocked until loading finishes. Node evaluates all modules of one `import()` without yielding,
  * so each large package is imported separately.
  */
+import { nextTurn } from '../../../common/async/sleep.ts';
 import { SystemClock } from '../../../common/platform/clock.ts';
 
 /** The large packages to load ahead of the server. Only Samsa's direct dependencies may be listed here. */
@@ -17,12 +18,11 @@ const PACKAGES = [
 
 export async function loadHttpServer(): Promise<typeof import('./http-server.ts').HttpServer> {
   const clock = new SystemClock();
-  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.nextTurn(resolve));
   for (const load of PACKAGES) {
     await load();
-    await nextTurn();
+    await nextTurn(clock);
   }
   const { HttpServer } = await import('./http-server.ts');
-  await nextTurn();
+  await nextTurn(clock);
   return HttpServer;
 }
