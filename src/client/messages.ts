@@ -91,7 +91,7 @@ function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, valu
 export function checkedDelayMs(delayMs: unknown): number {
   if (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= MAX_SCHEDULE_MS) return Math.ceil(delayMs);
   const given = typeof delayMs === 'number' ? delayMs : kindOf(delayMs);
-  throw new TypeError(`delayMs must be a number of milliseconds, 0 or more, not ${given}`);
+  throw new TypeError(`delayMs must be a number of milliseconds from 0 to ${MAX_SCHEDULE_MS}, not ${given}`);
 }
 
 function headerName(name: string): string {

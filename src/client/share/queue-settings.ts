@@ -243,7 +243,8 @@ function configsOf(settings: QueueSettings): Map<string, string> {
     const value = settings[setting];
     if (value === undefined) continue;
     if (!Number.isInteger(value) || value < least || value > MAX_SCHEDULE_MS) {
-      throw new KafkaError('INVALID_CONFIG', `${setting} must be an integer of at least ${least}, not ${value}`);
+      const message = `${setting} must be an integer from ${least} to ${MAX_SCHEDULE_MS}, not ${value}`;
+      throw new KafkaError('INVALID_CONFIG', message);
     }
     if (value >= min && value <= max) continue;
     configs.set(key, String(value));

@@ -82,3 +82,9 @@ test('delayed messages survive a restart of every broker, and are delivered exac
     await cluster.close();
   }
 });
+
+test('the error for a delay that is too long states the upper bound', async () => {
+  await expect(broker.produce('jobs', { value: 'v', delayMs: 1e15 })).rejects.toThrow(
+    'delayMs must be a number of milliseconds from 0 to 999999999999999, not 1000000000000000',
+  );
+});

@@ -40,6 +40,7 @@ test.each([
   [{ lockMs: 1000 }, /^lockMs must be in the range .*15000 to 60000/],
   [{ lockMs: 16_000.5 }, /for lockMs:/],
   [{ retryDelayMs: -1 }, /retryDelayMs/],
+  [{ retryDelayMs: 1e15 }, /^retryDelayMs must be an integer from 0 to 999999999999999,/],
   [{ maxRetryDelayMs: -1 }, /maxRetryDelayMs/],
   [{ startAt: 'first' }, /for startAt/],
   [{ isolation: 'serializable' }, /for isolation/],
