@@ -6,7 +6,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, type BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { incrementSequence } from '../../../protocol/records/record.ts';
 import { scheduleId } from '../../../protocol/scheduling.ts';
@@ -91,9 +91,11 @@ export interface SchedulerLog {
    */
   apply(records: readonly SchedulerRecord[]): Promise<void>;
   reader(): MessageReader;
-  /** Loads the message at `offset` into the page cache. */
-  prefetch(offset: number): Promise<void>;
+  /** Loads the batch that contains `offset` into the page cache. */
+  prefetch(offset: number): Promise<BatchOffsets | undefined>;
 }
+
+export type BatchOffsets = Pick<BatchView, 'baseOffset' | 'lastOffset'>;
 
 /** Reads scheduled messages by offset, and caches the last batch that it read. */
 export interface MessageReader {
@@ -176,12 +178,14 @@ export class Deliveries {
       if (Math.abs(index.nextDueMs(target.number) - nowMs) > PREFETCH_MS) continue;
       await nextTurn(clock);
       const fromMs = Math.max(nowMs, progress.prefetchedMs);
+      let last: BatchOffsets | undefined;
       for (const id of index.due(target.number, nowMs + PREFETCH_MS, 2 * MAX_MESSAGES)) {
         const entry = index.get(id);
         if (entry === undefined || entry.dueMs <= fromMs || this.#stopping.signal.aborted) continue;
         progress.prefetchedMs = entry.dueMs;
+        if (last !== undefined && entry.offset >= last.baseOffset && entry.offset <= last.lastOffset) continue;
         // The delivery reads the message again, and reports any error.
-        await this.#log.prefetch(entry.offset).catch(() => {});
+        last = await this.#log.prefetch(entry.offset).catch(() => undefined);
         await nextTurn(clock);
       }
     }

@@ -1,6 +1,6 @@
 /** One loaded __scheduled_messages partition, as managed by the coordinator runtime. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { type BatchView, recordBytes, recordsIn } from '../../../protocol/records/batch.ts';
+import { BatchView, recordBytes, recordsIn } from '../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -8,7 +8,13 @@ import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { Shard } from '../coordinator/runtime/shard.ts';
 import { BATCH_BYTES } from './decisions.ts';
-import { Deliveries, type DeliveryPorts, type MessageReader, type SchedulerLog } from './deliveries.ts';
+import {
+  type BatchOffsets,
+  Deliveries,
+  type DeliveryPorts,
+  type MessageReader,
+  type SchedulerLog,
+} from './deliveries.ts';
 import { type ScheduledMessage, type SchedulerRecord, schedulerRecordSerde } from './records.ts';
 import { SchedulerState } from './scheduler-state.ts';
 
@@ -105,9 +111,13 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     });
   }
 
-  async prefetch(offset: number): Promise<void> {
+  async prefetch(offset: number): Promise<BatchOffsets | undefined> {
     const { writer, buffers, partition } = this.#host;
-    for (const buffer of (await writer.read(partition, offset, READ_BYTES)).records) buffers.release(buffer);
+    const { records } = await writer.read(partition, offset, READ_BYTES);
+    const batch = records[0] && new BatchView(records[0]);
+    const offsets = batch && { baseOffset: batch.baseOffset, lastOffset: batch.lastOffset };
+    for (const buffer of records) buffers.release(buffer);
+    return offsets;
   }
 
   reader(): MessageReader {

@@ -106,3 +106,16 @@ it('a message is prefetched once, shortly before it is due, and is delivered eve
   await world.run(1000);
   expect(world.log(1).logEndOffset).toBe(1);
 });
+
+it('messages that are stored in one batch are prefetched with one read', async () => {
+  const prefetch = vi.spyOn(SchedulerShard.prototype, 'prefetch');
+  onTestFinished(() => prefetch.mockRestore());
+  const world = await ObservedCluster.start([1, 2], SETTINGS);
+  const producer = new Producer(world.client);
+  const at = world.client.ports.clock.now() + 10_000;
+  const batch = (dueMs: number) => Array.from({ length: 50 }, () => ({ value: 'later', at: dueMs }));
+  for (const dueMs of [at + 1, at]) await world.finish(producer.send('orders', batch(dueMs)));
+  await world.run(11_000);
+  expect(prefetch).toHaveBeenCalledTimes(2);
+  expect(world.log(1).logEndOffset).toBe(100);
+});
