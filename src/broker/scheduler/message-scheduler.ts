@@ -84,6 +84,7 @@ export class MessageScheduler implements Coordinator {
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: LOAD_BUFFER_BYTES,
+      loadBuffers: options.buffers,
       afterQueuedWork: (callback) => clock.nextTurn(callback),
     });
   }

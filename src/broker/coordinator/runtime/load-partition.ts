@@ -4,6 +4,7 @@ import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
 import { verifiedBatches } from '../../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import type { RecordSerde, Shard } from './shard.ts';
 import type { StateLedger } from './state-budget.ts';
@@ -21,6 +22,8 @@ export interface LoadOptions<R> {
   readonly ledger: StateLedger;
   /** `offsets.load.buffer.size`, or another coordinator's equivalent. */
   readonly bufferBytes: number;
+  /** See `RunnerOptions.loadBuffers`. */
+  readonly buffers: BufferPool | undefined;
   /** Checked after each read. Loading stops when it returns true. */
   isCancelled(): boolean;
   /** Called with the offset of each record that is skipped because its type is unknown. */
@@ -55,6 +58,7 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
       nextOffset = batch.nextOffset;
       if (nextOffset >= writer.highWatermark(partition)) registry.snapshot(nextOffset);
     }
+    for (const buffer of chunk.records) options.buffers?.release(buffer);
     // Stop if the read made no progress, which happens when compaction has removed all remaining records up to the log
     // end offset.
     if (nextOffset === startOffset) break;

@@ -2,12 +2,14 @@
  * The state machine and work queue of a coordinator partition. Operations run one at a time and never block. The
  * records that they produce are applied to the in-memory state immediately.
  */
+
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import { CorruptBatchError, isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
@@ -55,6 +57,11 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
   readonly loadBufferBytes: number;
+  /**
+   * The pool to which loading returns its read buffers. Decoded byte fields are views of those buffers, so set this
+   * only if `Shard.replay` retains none of them.
+   */
+  readonly loadBuffers?: BufferPool;
   /**
    * Runs the callback once all pending work has been queued. When the linger time is −1, this determines when a batch
    * is written.
@@ -230,7 +237,7 @@ export class ShardRunner<S extends Shard<R>, R> {
    * @param retries the number of earlier attempts that failed because of a corrupt batch
    */
   async #load(retries = 0): Promise<void> {
-    const { writer, serde, loadBufferBytes, clock } = this.#options;
+    const { writer, serde, loadBufferBytes, loadBuffers, clock } = this.#options;
     const startMs = clock.monotonic();
     this.#transition('LOADING');
     const live = this.#build();
@@ -244,6 +251,7 @@ export class ShardRunner<S extends Shard<R>, R> {
         registry: live.registry,
         ledger: live.ledger,
         bufferBytes: loadBufferBytes,
+        buffers: loadBuffers,
         isCancelled: () => this.#live !== live,
         onUnknownRecord: (offset) => this.#logger.warn({ offset }, 'skipped a record of an unknown type'),
       });
