@@ -5,12 +5,16 @@ import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { createTopic } from '../topics.ts';
 
-const LIMITS = ['retention.ms', 'retention.bytes'];
+const KAFKA_DEFAULTS = [
+  { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG },
+  { name: 'retention.bytes', value: '-1', configSource: ConfigSource.DEFAULT_CONFIG },
+];
+const LIMITS = KAFKA_DEFAULTS.map(({ name }) => name);
 
 /**
  * Returns the configs for a new topic that receives jobs from `sources`: no compaction, and the sources' highest
- * retention limits where these exceed the broker's defaults. Ignores sources that are missing, or whose configs the user
- * may not describe.
+ * retention limits where these exceed the broker's defaults. Ignores missing sources, and assumes Kafka's defaults for
+ * those whose configs the user may not describe.
  */
 export async function jobRetention(
   cluster: Cluster,
@@ -34,7 +38,8 @@ async function limitsOf(cluster: Cluster, name: string) {
   try {
     return await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
   } catch (failure) {
-    const ignored = ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
+    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return KAFKA_DEFAULTS;
+    const ignored = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
     if (failure instanceof KafkaError && ignored.includes(failure.error)) return [];
     throw failure;
   }

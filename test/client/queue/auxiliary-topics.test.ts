@@ -111,24 +111,31 @@ test('a dead-letter topic that is set over HTTP inherits the retention of the to
   expect(await retentionOf(broker, 'dlq.jobs')).toBe('-1');
 });
 
-test("one topic's short retention does not apply to all retries if the worker may not describe the retry topic's configs", async () => {
-  const broker = await start({
-    topics: { jobs: 1 },
-    configs: {
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'allow.everyone.if.no.acl.found': true,
-    },
-  });
-  const allow = (operation: string) =>
-    cli(broker.port, ['acl', 'add', '--topic', 'samsa.retry.jobs', '--principal', 'ANONYMOUS', '-o', operation]);
-  for (const operation of ['create', 'read', 'write']) await allow(operation);
-  await broker.createTopic('pings', { configs: { 'retention.ms': 60_000 } });
-  const jobs = broker.queue('jobs', { topics: ['jobs', 'pings'], retryDelayMs: 60_000 });
-  const worker = jobs.process(() => Promise.reject(new Error('no')));
-  await Promise.all([new Promise((resolve) => worker.once('failed', resolve)), jobs.add(1, { topic: 'jobs' })]);
-  await allow('all');
-  expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('604800000');
-});
+test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'jobs'] }])(
+  "one topic's short retention does not apply to all retries if the worker may not describe the configs of $hidden",
+  async ({ hidden }) => {
+    const broker = await start({
+      topics: { jobs: 1 },
+      configs: {
+        'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+        'allow.everyone.if.no.acl.found': true,
+      },
+    });
+    const allow = (operation: string) =>
+      Promise.all(
+        hidden.map((topic) =>
+          cli(broker.port, ['acl', 'add', '--topic', topic, '--principal', 'ANONYMOUS', '-o', operation]),
+        ),
+      );
+    for (const operation of ['create', 'read', 'write']) await allow(operation);
+    await broker.createTopic('pings', { configs: { 'retention.ms': 60_000 } });
+    const jobs = broker.queue('jobs', { topics: ['jobs', 'pings'], retryDelayMs: 60_000 });
+    const worker = jobs.process(() => Promise.reject(new Error('no')));
+    await Promise.all([new Promise((resolve) => worker.once('failed', resolve)), jobs.add(1, { topic: 'jobs' })]);
+    await allow('all');
+    expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('604800000');
+  },
+);
 
 test('describing a queue with waiting retries sends one request to the coordinator and one to the leader', async () => {
   const broker = await start({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
