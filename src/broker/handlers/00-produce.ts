@@ -281,7 +281,9 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       }
       checkBatch(records, context.apiVersion);
       // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
-      if (this.#partition.mayFailOverToKafka && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
+      // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
+      const needsHold = this.#partition.mayFailOverToKafka && !this.#produce.isFromBroker;
+      if (needsHold && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
       if (isSchedulerRequest(records)) {
         const served = serveClient(this.#partition, records, this.#produce.request, broker);
         this.#respondWith(served.then((result) => ({ result, refusal: null })));

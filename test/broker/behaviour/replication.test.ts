@@ -9,7 +9,7 @@ import type { MetricFamily } from '../../../src/common/metrics/metric-family.ts'
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import type { RawClient } from '../../support/raw-client.ts';
-import { registerSecondBroker, SECOND } from '../../support/second-broker.ts';
+import { registerSecondBroker, SECOND, UUIDS } from '../../support/second-broker.ts';
 import { startTestBrokerOn, WITH_CONTROLLER } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { batch, NOW, produced as sequenced } from '../log/fixture.ts';
@@ -123,6 +123,22 @@ describe('an idempotent producer with three requests in flight', () => {
       baseOffsets.map((baseOffset) => ({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset })),
     );
   });
+});
+
+it("a broker's delivery does not wait for an earlier one to a partition whose follower has stalled", async () => {
+  const { client, follow, timingOut } = await withFollower();
+  const responses = [1, 0].map((index) => {
+    const topicData = [{ name: 'orders', partitionData: [{ index, records: sequenced(7 + index, 0, ['v']) }] }];
+    const request = { transactionalId: UUIDS.incarnation, acks: -1, timeoutMs: SHORT_TIMEOUT_MS, topicData };
+    return client.request(api.produce, 9, request, `broker-${SECOND}`);
+  });
+  await expect.poll(async () => (await follow(0)).records?.length).toBeGreaterThan(0);
+  await follow(1);
+  const results = await timingOut(Promise.all(responses));
+  expect(results.map((result) => result.responses[0]!.partitionResponses[0]!.errorCode)).toEqual([
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.NONE,
+  ]);
 });
 
 describe('a partition with a follower', () => {
