@@ -61,6 +61,24 @@ export interface BatchOptions {
  * @example const batch = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('tea') }]);
  */
 export function buildBatch(newRecords: Iterable<NewRecord>, options: BatchOptions = {}): Buffer {
+  return sealed(Buffer.concat(batchParts(newRecords, options)));
+}
+
+/** Builds one batch for each group of records, in a single buffer. */
+export function buildBatches(groups: readonly Iterable<NewRecord>[], options: BatchOptions): Buffer {
+  const batches = groups.map((group) => batchParts(group, options));
+  const bytes = Buffer.concat(batches.flat());
+  let start = 0;
+  for (const parts of batches) {
+    const end = parts.reduce((at, part) => at + part.length, start);
+    sealed(bytes.subarray(start, end));
+    start = end;
+  }
+  return bytes;
+}
+
+/** Encodes a batch's header and records. The size and checksum are not set yet. */
+function batchParts(newRecords: Iterable<NewRecord>, options: BatchOptions): Buffer[] {
   const body = writeRecords(newRecords, options.deleteHorizonMs ?? null);
   const compression = body.count === 0 ? 'none' : (options.compression ?? 'none');
 
@@ -82,7 +100,7 @@ export function buildBatch(newRecords: Iterable<NewRecord>, options: BatchOption
 
   const level = options.level === undefined ? {} : { level: options.level };
   const stored = compression === 'none' ? body.buffers : [compress(compression, Buffer.concat(body.buffers), level)];
-  return sealed(Buffer.concat([header, ...stored]));
+  return [header, ...stored];
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { NewRecord } from '../../../../protocol/records/batch.ts';
-import { buildBatch } from '../../../../protocol/records/builder.ts';
+import { buildBatches } from '../../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
 import { BATCH_HEADER_BYTES, NO_PRODUCER_ID } from '../../../../protocol/records/record.ts';
@@ -397,7 +397,6 @@ class CoordinatorBatch {
     };
     // Always set the base sequence to 0, even if the batch has no producer ID, because Kafka's coordinators do the
     // same.
-    const batches = parts.map((records) => buildBatch(records, { baseSequence: 0, compression, ...producer }));
-    return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
+    return buildBatches(parts, { baseSequence: 0, compression, ...producer });
   }
 }

@@ -39,7 +39,10 @@ export function isSchedulerRequest(batch: Buffer | null): batch is Buffer {
   return batch.readBigInt64BE(0) === BigInt(SCHEDULER_REQUEST_OFFSET);
 }
 
-/** Handles a request that another broker sends to this broker's message scheduler. */
+/**
+ * Handles a request that another broker sends to this broker's message scheduler. `bytes` must stay valid until the
+ * promise settles.
+ */
 export async function serveBroker(
   partition: number,
   bytes: Buffer,
@@ -47,8 +50,7 @@ export async function serveBroker(
   broker: BrokerContext,
 ): Promise<SchedulerResponse> {
   if (!mayActAsNode(broker, context)) throw clusterForbidden();
-  // Copy the bytes, because the request's buffer may be reused before the scheduler has encoded the records.
-  const batch = new BatchView(Buffer.from(bytes));
+  const batch = new BatchView(bytes);
   const [record] = batch.compression === 'none' && batch.count === 1 && batch.isValid() ? records(batch) : [];
   if (!record?.value) throw new KafkaError('CORRUPT_MESSAGE', 'the scheduler request is corrupt');
   return broker.messageScheduler.handle(partition, decodeRequest(record.value));

@@ -44,6 +44,7 @@ export interface SplitBatch {
    * range and sequence numbers, even if no records remain.
    */
   readonly rest: BatchView;
+  /** An uncompressed batch with the scheduled records. It may share memory with the original batch. */
   readonly scheduled: Buffer;
 }
 
@@ -81,7 +82,8 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
     keptFrom = end;
   }
   kept.push(body.subarray(keptFrom));
-  const scheduled = withRecords(batch, taken, taken.length);
+  const isUnchanged = taken.length === batch.count && batch.compression === 'none';
+  const scheduled = isUnchanged ? batch.bytes() : withRecords(batch, taken, taken.length);
   checkHeaders(new BatchView(scheduled));
   const rest = new BatchView(withRecords(batch, kept, batch.count - taken.length));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
