@@ -124,7 +124,7 @@ class LogLoader {
         logEndOffset = cleanEnd;
         await this.#loadProducers(logEndOffset, true);
       } else if (cleanEnd !== undefined) {
-        // Only the last segment is in doubt. Recovering the others would mistake a gap between them for a lost write.
+        // Only the last segment is in doubt. Recovering the others would mistake a gap between them for damage.
         logEndOffset = await this.#recover(this.#segments.last()![0]);
       } else {
         // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
@@ -306,7 +306,6 @@ class LogLoader {
   }
 
   async #recover(from: number): Promise<number> {
-    const { committedOffset = -1 } = this.#options;
     const recoveryPoint = this.#recoveryPoint;
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
     let firstBase = first[0];
@@ -321,11 +320,7 @@ class LogLoader {
     await this.#loadProducers(firstBase, false);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
-      if (segment.baseOffset > nextOffset && !this.#mayHaveGaps) {
-        if (nextOffset <= committedOffset) {
-          const where = `a file is missing before ${segment.path('.log')}`;
-          throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
-        }
+      if (segment.baseOffset > nextOffset && !this.#mayHaveGaps && !this.#acceptGap(nextOffset, segment)) {
         // The end of the previous segment was lost in a power failure, although the segment after it had already
         // reached the disk.
         this.#logger.warn(
@@ -345,6 +340,29 @@ class LogLoader {
     }
     await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
     return nextOffset;
+  }
+
+  /**
+   * Handles missing offsets between `offset` and the segment `next`. Returns false if they may be unflushed writes, in
+   * which case the log must be truncated. Otherwise the later segments are kept, and the log is marked as damaged so
+   * that a follower fetches the range again.
+   */
+  #acceptGap(offset: number, next: Segment): boolean {
+    const { wasCleanlyClosed, committedOffset = -1, refusesDamage } = this.#options;
+    const where = `a file is missing before ${next.path('.log')}`;
+    if (offset <= committedOffset) throw damaged(offset, where, `records up to ${committedOffset} were committed`);
+    if (!wasCleanlyClosed && next.baseOffset > this.#recoveryPoint) return false;
+    if (refusesDamage) throw damaged(offset, where, 'valid records follow');
+    const from = Math.max(offset, this.#logStartOffset);
+    if (from >= next.baseOffset) return true;
+    this.#hasLostRecords = true;
+    this.#damagedOffsets.push(from);
+    this.#logger.warn(
+      { next: next.path('.log') },
+      `no segment has the offsets ${from} to ${next.baseOffset - 1}; all other records are available. ` +
+        'Unless the topic was once compacted, a segment file was deleted or truncated',
+    );
+    return true;
   }
 
   async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {

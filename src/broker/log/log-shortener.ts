@@ -213,10 +213,7 @@ export class LogShortener {
   async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
-    // Delete the segments of a tiered log one at a time, so that a crash cannot leave a gap between local segments.
-    // Readers would not fetch the records in such a gap from remote storage.
-    if (log.config.tiering === null) await log.removeSegments(deletable);
-    else for (const segment of deletable) await log.removeSegments([segment]);
+    await log.removeSegments(deletable);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;
     const { retentionMs, retentionBytes } = limits;

@@ -223,7 +223,7 @@ export class LogState {
 
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
-    await this.removeSegments([...this.#segments.values()].filter(({ baseOffset }) => baseOffset > offset));
+    await this.removeSegments([...this.#segments.values(offset + 1)].reverse());
     this.#active = this.#segments.last()![1];
     await this.activate();
   }
@@ -275,8 +275,7 @@ export class LogState {
     await this.leaveJournal();
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
-    if (this.#config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true)
-      await this.flushTo(baseOffset);
+    if (this.#mayHaveGaps) await this.flushTo(baseOffset);
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
@@ -306,11 +305,12 @@ export class LogState {
 
   /**
    * Removes segments from the log immediately, but deletes their files only after `file.delete.delay.ms`, because
-   * readers may still be using them.
+   * readers may still be using them. The files are renamed in the given order, so start at an end of the log: if a
+   * crash left a gap between segments, recovery would truncate the log there.
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) this.#segments.delete(segment.baseOffset);
-    await Promise.all(segments.map((segment) => segment.changeSuffix('.deleted')));
+    for (const segment of segments) await segment.changeSuffix('.deleted');
     for (const segment of segments) {
       const timer = this.#options.clock.after(this.#config.fileDeleteDelayMs, () => {
         this.#removals.delete(timer);
