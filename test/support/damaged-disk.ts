@@ -72,7 +72,7 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
     { name: 'cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET },
   ]);
   const checkpoint = () => String(fs.startup.readFile(`${PLACE}/cleaner-offset-checkpoint`) ?? '');
-  await eventually(() => expect(checkpoint()).toContain('customers'));
+  await eventually(() => expect(checkpoint()).toMatch(/^customers 0 [1-9]/m));
   const killed = diskAt(fs, PLACE);
   await broker.stop();
   return { killed, stopped: diskAt(fs, PLACE) };

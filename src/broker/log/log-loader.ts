@@ -140,10 +140,10 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
-    // Determine this before truncating the epochs below. That truncation is repeated at every startup, so it does not
+    this.#epochs.truncateFromEnd(logEndOffset);
+    // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
-    this.#epochs.truncateFromEnd(logEndOffset);
     const start = this.#start;
     this.#epochs.truncateFromStart(start);
     return {
@@ -294,6 +294,11 @@ class LogLoader {
   async #startAt(offset: number): Promise<number> {
     const segment = new Segment({ storage: this.#storage, baseOffset: offset, createdMs: this.#options.clock.now() });
     this.#segments.set(offset, segment);
+    if (offset > 0) {
+      // The next checkpoint omits this offset, which leaves the segment's file name as the only record of it.
+      await segment.activate();
+      await this.#storage.fs.syncDirectory(this.#storage.directory);
+    }
     await this.#removeSnapshotsWhere(() => true);
     this.#producers.reset(offset);
     return offset;
@@ -303,6 +308,11 @@ class LogLoader {
 
   get #mayHaveGaps(): boolean {
     return this.#options.wasCompacted === true || this.#options.config.cleanupPolicy.has('compact');
+  }
+
+  /** Whether no power failure can have lost a write at or below `offset`. */
+  #hasAllWrites(offset: number): boolean {
+    return this.#options.keptWrites || this.#options.wasCleanlyClosed || offset < this.#recoveryPoint;
   }
 
   async #recover(from: number): Promise<number> {
@@ -348,10 +358,10 @@ class LogLoader {
    * that a follower fetches the range again.
    */
   #acceptGap(offset: number, next: Segment): boolean {
-    const { wasCleanlyClosed, committedOffset = -1, refusesDamage } = this.#options;
+    const { committedOffset = -1, refusesDamage } = this.#options;
     const where = `a file is missing before ${next.path('.log')}`;
     if (offset <= committedOffset) throw damaged(offset, where, `records up to ${committedOffset} were committed`);
-    if (!wasCleanlyClosed && next.baseOffset > this.#recoveryPoint) return false;
+    if (!this.#hasAllWrites(next.baseOffset - 1)) return false;
     if (refusesDamage) throw damaged(offset, where, 'valid records follow');
     const from = Math.max(offset, this.#logStartOffset);
     if (from >= next.baseOffset) return true;
@@ -389,11 +399,11 @@ class LogLoader {
    * truncated at the batch.
    */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
-    const { wasCleanlyClosed, keptWrites, committedOffset = -1, refusesDamage } = this.#options;
+    const { committedOffset = -1, refusesDamage } = this.#options;
     const parts = await findDamage(segment, at, limit);
     const path = segment.path('.log');
     const where = `byte ${at.position} of ${path}`;
-    const hasAllWrites = keptWrites || wasCleanlyClosed || at.offset < this.#recoveryPoint;
+    const hasAllWrites = this.#hasAllWrites(at.offset);
     if (parts.length > 0 && hasAllWrites) {
       if (refusesDamage) throw damaged(at.offset, where, 'valid records follow');
       const kept = await takeOut(segment, this.#storage, parts);

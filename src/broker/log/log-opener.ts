@@ -100,9 +100,9 @@ export class LogOpener {
   /** Creates the directory for a new log. File system errors are propagated to the caller. */
   async make({ topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation): Promise<void> {
     const { fs } = this.#options;
+    await home.forget([topicPartition]);
     await fs.makeDirectory(directory);
     await fs.writeFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
-    await home.forget([topicPartition]);
   }
 
   /** @param isNew whether the directory was just created */

@@ -213,6 +213,10 @@ export class LogShortener {
   async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
+    // Flushes skip removed segments. If a power failure undid the removal of an unflushed segment, recovery would
+    // truncate the log at its missing tail.
+    const [keptOffset] = log.segments.higher(lastOffset)!;
+    if (log.recoveryPoint < keptOffset) await log.flushTo(keptOffset);
     await log.removeSegments(deletable);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
@@ -7,6 +8,7 @@ import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-co
 import type { FileSystem } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 export const TOPIC_ID = '7FPpPkkETgKu4FkSwtEJ3g';
@@ -92,6 +94,18 @@ export async function readAll(
       at = each.nextOffset;
     }
   }
+}
+
+export async function valuesIn(log: Log): Promise<string[]> {
+  return (await readAll(log)).map(([, value]) => value);
+}
+
+/** A disk latency that makes concurrent operations finish in any order, as they do in a thread pool. */
+export function randomLatency(seed: number): () => Promise<void> {
+  const random = seededRandom(seed);
+  return async () => {
+    while (random.float() < 0.8) await setImmediate();
+  };
 }
 
 /** Generates the values `prefix0`, `prefix1`, and so on. */

@@ -18,7 +18,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, NOW, readAll, TOPIC_ID, values } from './fixture.ts';
+import { append, batch, NOW, TOPIC_ID, values, valuesIn } from './fixture.ts';
 import { HeldFileSystem } from './held-writes.ts';
 
 const TP = { topic: 'orders', partition: 0 };
@@ -82,10 +82,6 @@ class Machine {
   async find(value: string): Promise<number> {
     return (await this.fs.readFile(JOURNAL)).indexOf(value);
   }
-}
-
-async function valuesIn(log: Log): Promise<string[]> {
-  return (await readAll(log)).map(([, value]) => value);
 }
 
 /**

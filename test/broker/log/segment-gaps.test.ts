@@ -1,9 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
-import { seededRandom } from '../../../src/common/platform/random.ts';
-import { append, type Bench, batch, DIRECTORY, openLog, readAll, values } from './fixture.ts';
+import { append, type Bench, batch, DIRECTORY, openLog, randomLatency, readAll, values } from './fixture.ts';
 
 const SIZE = batch(['v0']).length;
 
@@ -32,6 +30,7 @@ describe('a recovery that finds a gap between segments', () => {
 
   it.each([
     ['after a graceful shutdown', { wasCleanlyClosed: true }],
+    ['after the process was killed', { keptWrites: true }],
     ['if the gap is below the recovery point', { recoveryPoint: 4 }],
   ])('keeps the later segments and reports the damage %s', async (_, options) => {
     const log = await (await withGap()).reopen(options);
@@ -55,12 +54,7 @@ it.each([
   ['truncation', (log: Log) => log.truncateTo(1), [0]],
 ])('a crash at any step of %s leaves no gap between segments', async (_, shorten, kept) => {
   for (let step = 1, isDone = false; !isDone; step++) {
-    // Concurrent operations finish in any order, as they do in a thread pool.
-    const random = seededRandom(step);
-    const takeTime = async (): Promise<void> => {
-      while (random.float() < 0.8) await setImmediate();
-    };
-    const first = await fiveSegments(new MemoryFileSystem({ takeTime }));
+    const first = await fiveSegments(new MemoryFileSystem({ takeTime: randomLatency(step) }));
     await first.log.close();
     const log = await first.reopen({ wasCleanlyClosed: true });
     log.updateHighWatermark(10);

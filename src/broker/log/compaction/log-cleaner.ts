@@ -171,6 +171,9 @@ export class LogCleaner {
     const config = this.#options.config();
     const startMs = clock.monotonic();
     await this.#whileBusy(log, 'compaction', async () => {
+      // The checkpoint entry tells recovery that gaps are legitimate, so it must exist before the first gap does.
+      if (checkpoint.cleanerOffset(log.topicPartition) === undefined)
+        await checkpoint.setCleanerOffset(log.topicPartition, range.firstDirtyOffset);
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
         clock,
         executor,

@@ -178,7 +178,9 @@ export class LogDirectory {
     const edits = CHECKPOINTS.map((checkpoint) => {
       const written = this.#checkpoints.get(checkpoint);
       const known = names.filter((name) => written?.has(name) === true);
-      return known.length === 0
+      // If a write is in progress or has failed, the file may still have entries that are no longer in memory.
+      const isFileCurrent = !this.#writes.has(checkpoint) || this.#lastWritten.has(checkpoint);
+      return known.length === 0 && isFileCurrent
         ? undefined
         : this.#edit(
             checkpoint,

@@ -43,8 +43,10 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
     await storage.fs.remove(path);
   }
   if (from === undefined) {
-    producers.reset(mayHaveNone ? offset : logStartOffset);
-    if (mayHaveNone) return;
+    // Even an unreadable snapshot shows that the log may have had producers.
+    const hasNone = mayHaveNone && usable.length === 0;
+    producers.reset(hasNone ? offset : logStartOffset);
+    if (hasNone) return;
     from = logStartOffset;
   }
   if (from < offset) {
@@ -53,7 +55,7 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
       const position = from > segment.baseOffset ? await segment.positionOf(from) : 0;
       for await (const located of segment.scan(position)) {
         for (const { batch } of located) {
-          if (batch.baseOffset >= from && batch.baseOffset < offset) producers.apply(batch);
+          if (batch.lastOffset >= from && batch.baseOffset < offset) producers.apply(batch);
         }
       }
     }

@@ -75,7 +75,7 @@ describe('LogCleaner', () => {
     await clock.advance(14_999);
     expect(await offsets(log)).toEqual([0, 1, 2, 3]);
     await clock.advance(1);
-    await until(() => fs.exists(CHECKPOINT));
+    await until(async () => (await fs.exists(CHECKPOINT)) && !(await checkpoint()).includes('orders 0 0'));
     expect(await offsets(log)).toEqual([1, 2, 3]);
     expect(await checkpoint()).toBe('0\n1\norders 0 3\n');
 
@@ -243,7 +243,7 @@ describe('LogCleaner', () => {
     await write(other, ['a', '1'], ['a', '2']);
     await logs.compact();
     await logs.compact();
-    expect(await checkpoint()).toBe('0\n1\nusers 0 1\n');
+    expect(await checkpoint()).toBe('0\n2\norders 0 0\nusers 0 1\n');
     expect(log.isClosed).toBe(false);
     expect((await fs.list('/data/orders-0')).filter(({ name }) => name.includes('.cleaned'))).toEqual([]);
     await logs.close();
@@ -285,7 +285,7 @@ describe('LogCleaner', () => {
 
   it.each([
     ['twice', 2, '0\n2\norders 0 2\nusers 0 1\n'],
-    ['every time', 100, '0\n1\nusers 0 1\n'],
+    ['every time', 100, '0\n2\norders 0 0\nusers 0 1\n'],
   ])('retries a compaction a limited number of times (the worker dies %s)', async (_, deaths, expected) => {
     const inline = new InlineExecutor({ clock: new SimulatedClock(NOW) });
     let asked = 0;

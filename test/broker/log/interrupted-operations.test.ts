@@ -1,0 +1,155 @@
+/** Crashes during maintenance work. Some of their effects only appear after a second restart. */
+import { setImmediate } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, marker, NOW, produced, randomLatency, TOPIC_ID, values, valuesIn } from './fixture.ts';
+
+const TP = { topic: 'orders', partition: 0 };
+const SIZE = batch(['v0']).length;
+const DURABLE = { flushMessages: 1 };
+
+async function start(fs: MemoryFileSystem, config: Partial<LogConfig> = {}) {
+  const clock = new SimulatedClock(NOW);
+  const configFor = () => ({ ...defaultLogConfig, ...config });
+  const logs = await LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor });
+  return { logs, log: logs.get(TP) ?? (await logs.getOrCreate(TP, TOPIC_ID)) };
+}
+
+async function commit(log: Log, all: string[]): Promise<void> {
+  for (const value of all) await append(log, batch([value]));
+  log.updateHighWatermark(log.logEndOffset);
+}
+
+/** Lets the in-memory file system finish all work that is not blocked. */
+async function drain(): Promise<void> {
+  for (let turn = 0; turn < 300; turn++) await setImmediate();
+}
+
+/** Aborts a producer's transaction, and returns the producers whose records a `read_committed` consumer would skip. */
+async function abort(log: Log, producerId: number): Promise<number[] | undefined> {
+  await append(log, marker('abort', producerId), 'coordinator');
+  log.updateHighWatermark(log.logEndOffset);
+  const read = await log.read(log.logStartOffset, { maxBytes: 9999, minOneMessage: true, isolation: 'lastStable' });
+  return read.abortedTransactions?.map((aborted) => aborted.producerId);
+}
+
+it.each([1, 2, 3, 4, 5])('producer state survives a power failure during shutdown (seed %i)', async (seed) => {
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
+    const first = await start(fs, DURABLE);
+    await append(first.log, produced(7, 0, ['once']));
+    await first.log.appendAsFollower(produced(8, 0, ['aborted'], { isTransactional: true, baseOffset: 1 }));
+    fs.powerOffAfter(step);
+    await Promise.allSettled([first.logs.close()]);
+    isDone = !fs.isPoweredOff;
+    fs.crash();
+    for (let restart = 0; restart < 2; restart++) await (await start(fs, DURABLE)).logs.close();
+    const { log } = await start(fs, DURABLE);
+    expect(await append(log, produced(7, 0, ['once'])), `step ${step}`).toMatchObject({ isDuplicate: true });
+    expect(await abort(log, 8), `step ${step}`).toEqual([8]);
+  }
+});
+
+it('truncation keeps a transaction open if the log starts in the middle of its batch', async () => {
+  const { log } = await start(new MemoryFileSystem());
+  await log.appendAsFollower(produced(8, 0, ['deleted', 'aborted'], { isTransactional: true }));
+  await commit(log, ['truncated']);
+  log.incrementLogStartOffset(1);
+  await log.truncateTo(2);
+  expect(await abort(log, 8)).toEqual([8]);
+});
+
+it('a re-created log accepts no records until the old log start offset has left the checkpoint', async () => {
+  const fs = new MemoryFileSystem();
+  const { logs, log } = await start(fs, DURABLE);
+  await commit(log, values('v', 10));
+  log.incrementLogStartOffset(5);
+  await logs.checkpointOffsets();
+  const replaceFile = fs.replaceFile.bind(fs);
+  fs.replaceFile = (path, data) => (path.includes('log-start') ? new Promise(() => {}) : replaceFile(path, data));
+  void logs.delete([TP]);
+  await drain();
+  const acknowledged: string[] = [];
+  void logs.getOrCreate(TP, 'AFPpPkkETgKu4FkSwtEJAA').then(async (created) => {
+    await commit(created, ['new']);
+    acknowledged.push('new');
+  });
+  await drain();
+  fs.kill();
+  fs.replaceFile = replaceFile;
+  const { log: recovered } = await start(fs);
+  expect([recovered.logStartOffset, await valuesIn(recovered)]).toEqual([0, acknowledged]);
+});
+
+it('a power failure loses nothing after a policy change has aborted the first compaction', async () => {
+  const fs = new MemoryFileSystem({ tracksDurability: true });
+  const { logs, log } = await start(fs, { ...DURABLE, segmentBytes: SIZE * 2, cleanupPolicy: new Set(['compact']) });
+  await commit(log, ['v0', 'v1', 'v1', 'v2', 'v3', 'v4', 'v5']);
+  const rename = fs.rename.bind(fs);
+  fs.rename = (from, to) => {
+    if (from.endsWith('.log.swap')) log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) });
+    return rename(from, to);
+  };
+  await logs.compact();
+  fs.crash();
+  expect(await valuesIn((await start(fs)).log)).toEqual(values('v', 6));
+});
+
+it('flushed records survive a power failure after retention has deleted a segment that was just rolled', async () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const takeTime = randomLatency(seed);
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed), takeTime });
+    const { logs, log } = await start(fs, { segmentBytes: SIZE * 2, retentionBytes: SIZE });
+    await commit(log, Array(20).fill('v0'));
+    await drain();
+    await logs.checkpointOffsets();
+    await commit(log, ['v1']);
+    await log.deleteOldSegments();
+    await drain();
+    await commit(log, ['v2']);
+    await log.flush();
+    fs.crash();
+    expect(await valuesIn((await start(fs)).log), `seed ${seed}`).toContain('v2');
+  }
+});
+
+it('a crash during truncation leaves no stale leader epoch', async () => {
+  const at = (baseOffset: number, partitionLeaderEpoch: number) => batch(['v'], { baseOffset, partitionLeaderEpoch });
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const fs = new MemoryFileSystem();
+    const first = await start(fs);
+    await first.log.appendAsFollower(Buffer.concat([at(0, 0), at(1, 1)]));
+    await first.log.flush();
+    fs.powerOffAfter(step);
+    await Promise.allSettled([first.log.truncateTo(1)]);
+    isDone = !fs.isPoweredOff;
+    fs.crash();
+    const second = await start(fs);
+    await second.log.truncateTo(1);
+    await second.log.appendAsFollower(Buffer.concat([at(1, 0), at(2, 0)]));
+    const killed = new MemoryFileSystem();
+    killed.copyFrom(fs);
+    await second.logs.close();
+    for (const disk of [fs, killed]) expect((await start(disk)).log.latestEpoch(), `step ${step}`).toBe(0);
+  }
+});
+
+it('a log that recovery has reset to its start offset does not reuse offsets after another restart', async () => {
+  // This power failure loses every unflushed write.
+  const fs = new MemoryFileSystem({ tracksDurability: true, random: { ...seededRandom(1), float: () => 0.999 } });
+  const { logs, log } = await start(fs);
+  await commit(log, values('v', 8));
+  await log.flush();
+  await commit(log, values('w', 2));
+  log.incrementLogStartOffset(10);
+  await logs.checkpointOffsets();
+  fs.crash();
+  await (await start(fs)).logs.close();
+  expect((await start(fs)).log.logEndOffset).toBe(10);
+});
