@@ -1,7 +1,8 @@
 /** Crashes during maintenance work. Some of their effects only appear after a second restart. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { LogCopy } from '../../../src/broker/log/directories/log-copy.ts';
+import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
@@ -13,17 +14,36 @@ import { append, batch, marker, NOW, produced, randomLatency, TOPIC_ID, values, 
 const TP = { topic: 'orders', partition: 0 };
 const SIZE = batch(['v0']).length;
 const DURABLE = { flushMessages: 1 };
+const TWO_DISKS = { dirs: ['/data', '/other'] };
 
-async function start(fs: MemoryFileSystem, config: Partial<LogConfig> = {}) {
+function open(fs: MemoryFileSystem, config: Partial<LogConfig>, options: Partial<LogManagerOptions>) {
   const clock = new SimulatedClock(NOW);
   const configFor = () => ({ ...defaultLogConfig, ...config });
-  const logs = await LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor });
+  return LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor, ...options });
+}
+
+async function start(fs: MemoryFileSystem, config: Partial<LogConfig> = {}, options: Partial<LogManagerOptions> = {}) {
+  const logs = await open(fs, config, options);
   return { logs, log: logs.get(TP) ?? (await logs.getOrCreate(TP, TOPIC_ID)) };
 }
 
 async function commit(log: Log, all: string[]): Promise<void> {
   for (const value of all) await append(log, batch([value]));
   log.updateHighWatermark(log.logEndOffset);
+}
+
+/** Starts or resumes copying the log to the second disk. */
+async function beginMove(logs: LogManager): Promise<LogCopy> {
+  const to = (await logs.futures.begin(TP, '/other'))!;
+  const copy = new LogCopy({ from: logs.get(TP)!, to, throttle: async () => {}, signal: new AbortController().signal });
+  await copy.approach();
+  return copy;
+}
+
+async function move(logs: LogManager): Promise<Log> {
+  const copy = await beginMove(logs);
+  await logs.futures.swap(TP, { catchUp: () => copy.finish(), assign: async () => {}, onSwapped: () => {} });
+  return logs.get(TP)!;
 }
 
 /** Lets the in-memory file system finish all work that is not blocked. */
@@ -152,4 +172,26 @@ it('a log that recovery has reset to its start offset does not reuse offsets aft
   fs.crash();
   await (await start(fs)).logs.close();
   expect((await start(fs)).log.logEndOffset).toBe(10);
+});
+
+it('a move between log directories keeps all records after a crash while its copy was being restarted', async () => {
+  const config = { segmentBytes: SIZE * 2 };
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const fs = new MemoryFileSystem();
+    const { logs, log } = await start(fs, config, TWO_DISKS);
+    const copy = await beginMove(logs);
+    for (const value of values('v', 6)) {
+      await commit(log, [value]);
+      await copy.approach();
+    }
+    await log.truncateTo(5);
+    await drain();
+    fs.powerOffAfter(step);
+    await Promise.allSettled([copy.approach()]);
+    await drain();
+    isDone = !fs.isPoweredOff;
+    fs.crash();
+    const moved = await move(await open(fs, config, TWO_DISKS));
+    expect(await valuesIn(moved), `step ${step}`).toEqual(values('v', 5));
+  }
 });

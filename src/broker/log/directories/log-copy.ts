@@ -67,11 +67,15 @@ export class LogCopy {
 
   /**
    * Whether the copy must be restarted, because the source log was truncated or no longer contains the next records to
-   * copy.
+   * copy, or because a crash during an earlier restart left the copy without its first segments.
    */
   get #isOutdated(): boolean {
     const { from, to } = this.#options;
-    return this.#truncations !== from.truncations || to.logEndOffset < from.localStartOffset;
+    return (
+      this.#truncations !== from.truncations ||
+      to.logEndOffset < from.localStartOffset ||
+      to.localStartOffset > from.localStartOffset
+    );
   }
 
   async #startAgain(): Promise<void> {
