@@ -120,7 +120,8 @@ class LogLoader {
       const isWhole = wasCleanlyClosed && this.#hasAllIndexes() && this.#areEpochsWhole;
       const cleanEnd = isWhole ? this.#findEnd() : undefined;
       // A clean shutdown checkpoints the log end offset as the recovery point. A mismatch may be a corrupt base offset.
-      if (cleanEnd !== undefined && (this.#recoveryPoint === 0 || cleanEnd === this.#recoveryPoint)) {
+      // It may also mean that the log was not open at that shutdown, so that its index files may be stale.
+      if (cleanEnd !== undefined && cleanEnd === (this.#options.recoveryPoint ?? cleanEnd)) {
         logEndOffset = cleanEnd;
         await this.#loadProducers(logEndOffset, true);
       } else if (cleanEnd !== undefined) {

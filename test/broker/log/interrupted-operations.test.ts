@@ -195,3 +195,23 @@ it('a move between log directories keeps all records after a crash while its cop
     expect(await valuesIn(moved), `step ${step}`).toEqual(values('v', 5));
   }
 });
+
+it('a log that was set aside after a crash still hides aborted records once it is restored', async () => {
+  const fs = new MemoryFileSystem();
+  const first = await start(fs);
+  await first.log.appendAsFollower(produced(8, 0, ['aborted'], { isTransactional: true }));
+  await first.logs.close();
+  await abort((await start(fs)).log, 8);
+  fs.kill();
+  await (await open(fs, {}, { topicName: () => undefined })).close();
+  const metadata = {
+    directoryIds: new Map([['/data', 'disk']]),
+    topicName: () => TP.topic,
+    assignedDirectory: () => 'disk',
+  };
+  const { log } = await start(fs, {}, metadata);
+  log.updateHighWatermark(log.logEndOffset);
+  const read = await log.read(0, { maxBytes: 9999, minOneMessage: true, isolation: 'lastStable' });
+  expect(await valuesIn(log)).toEqual(['aborted']);
+  expect(read.abortedTransactions).toMatchObject([{ producerId: 8 }]);
+});
