@@ -10,7 +10,7 @@ import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
-import { parseEpochs } from './directories/checkpoint-file.ts';
+import { formatEpochs, parseEpochs } from './directories/checkpoint-file.ts';
 import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
 import { isLogFile } from './directories/log-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
@@ -141,7 +141,7 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
-    this.#epochs.truncateFromEnd(logEndOffset);
+    await this.#truncateEpochs(logEndOffset);
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
@@ -248,6 +248,17 @@ class LogLoader {
       this.#areEpochsWhole = false;
       this.#logger.warn({ err: error }, 'the leader epoch checkpoint is corrupt; rebuilding it from the log');
     }
+  }
+
+  /**
+   * Removes the epochs that have no records. Those that start beyond the log end leave the file immediately: once the
+   * log has grown again, recovery would let them hide the epochs of the new records.
+   */
+  async #truncateEpochs(logEndOffset: number): Promise<void> {
+    const { fs, directory } = this.#storage;
+    const isAhead = (this.#epochs.latest?.startOffset ?? 0) > logEndOffset;
+    this.#epochs.truncateFromEnd(logEndOffset);
+    if (isAhead) await fs.replaceFile(`${directory}/${LEADER_EPOCH_CHECKPOINT}`, formatEpochs(this.#epochs.entries));
   }
 
   /** Whether every non-empty segment has its index files. A missing index means that the log was not closed cleanly. */

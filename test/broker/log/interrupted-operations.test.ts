@@ -215,3 +215,19 @@ it('a log that was set aside after a crash still hides aborted records once it i
   expect(await valuesIn(log)).toEqual(['aborted']);
   expect(read.abortedTransactions).toMatchObject([{ producerId: 8 }]);
 });
+
+it('a leader epoch whose records were lost does not return after another crash', async () => {
+  const fs = new MemoryFileSystem();
+  const at = (baseOffset: number, partitionLeaderEpoch: number) => batch(['v0'], { baseOffset, partitionLeaderEpoch });
+  const { log } = await start(fs);
+  await log.appendAsFollower(Buffer.concat([at(0, 0), at(1, 0), at(2, 2)]));
+  await log.flush();
+  // Kill the broker between truncating the segment and rewriting the epochs.
+  const heal = fs.inject({ operation: 'write', path: /leader-epoch/, code: 'EIO' });
+  await Promise.allSettled([log.truncateTo(1)]);
+  fs.kill();
+  heal();
+  await (await start(fs)).log.appendAsFollower(Buffer.concat([at(1, 1), at(2, 1)]));
+  fs.kill();
+  expect((await start(fs)).log.endOffsetForEpoch(0)).toEqual({ leaderEpoch: 0, endOffset: 1 });
+});
