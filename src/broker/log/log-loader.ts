@@ -129,7 +129,8 @@ class LogLoader {
         logEndOffset = await this.#recover(this.#segments.last()![0]);
       } else {
         // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
-        logEndOffset = await this.#recover(wasCleanlyClosed ? 0 : this.#recoveryPoint);
+        // Rebuilding the leader epochs also requires the whole log.
+        logEndOffset = await this.#recover(wasCleanlyClosed || !this.#areEpochsWhole ? 0 : this.#recoveryPoint);
       }
       if (logEndOffset < logStartOffset) {
         this.#logger.warn(

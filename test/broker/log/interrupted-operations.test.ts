@@ -231,3 +231,14 @@ it('a leader epoch whose records were lost does not return after another crash',
   fs.kill();
   expect((await start(fs)).log.endOffsetForEpoch(0)).toEqual({ leaderEpoch: 0, endOffset: 1 });
 });
+
+it('leader epochs that were rebuilt from the log survive a crash', async () => {
+  const fs = new MemoryFileSystem();
+  const { logs, log } = await start(fs, { segmentBytes: SIZE });
+  for (const epoch of [0, 1, 2]) await append(log, batch(['v0']), 'client', epoch);
+  await logs.close();
+  await fs.writeFile(`${log.directory}/leader-epoch-checkpoint`, '');
+  await start(fs);
+  fs.kill();
+  expect((await start(fs)).log.leaderEpochs).toEqual(log.leaderEpochs);
+});
