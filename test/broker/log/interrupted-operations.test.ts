@@ -242,3 +242,24 @@ it('leader epochs that were rebuilt from the log survive a crash', async () => {
   fs.kill();
   expect((await start(fs)).log.leaderEpochs).toEqual(log.leaderEpochs);
 });
+
+it('a power failure leaves no hole in a moved log that was once compacted', async () => {
+  const config = { segmentBytes: SIZE * 2 };
+  for (let seed = 1; seed <= 30; seed++) {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
+    const first = await start(fs, { ...config, cleanupPolicy: new Set(['compact']) }, TWO_DISKS);
+    await commit(first.log, values('v', 3));
+    await first.logs.compact();
+    await first.logs.close();
+    const moved = await move(await open(fs, config, TWO_DISKS));
+    await drain();
+    // Stall the background work that follows a roll.
+    const writeFile = fs.writeFile.bind(fs);
+    fs.writeFile = (path, ...rest) => (path.endsWith('.index') ? new Promise(() => {}) : writeFile(path, ...rest));
+    await commit(moved, ['v3', 'v4']);
+    fs.crash();
+    fs.writeFile = writeFile;
+    const { log } = await start(fs, config, TWO_DISKS);
+    expect(await valuesIn(log), `seed ${seed}`).toEqual(values('v', log.logEndOffset));
+  }
+});

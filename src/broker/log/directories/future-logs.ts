@@ -99,7 +99,11 @@ export class FutureLogs {
     await opener.checkVacant(topicPartition, home);
     const directory = `${home.path}/${futureDirectoryName(topicPartition, uniqueId())}`;
     const location = { topicPartition, topicId: current.log.topicId, home, directory };
-    await directories.orOffline(home, () => opener.make(location));
+    await directories.orOffline(home, async () => {
+      await opener.make(location);
+      // Recovery will accept gaps in the copy, so open it as a compacted log, which flushes before it rolls.
+      if (current.home.cleanerOffset(topicPartition) !== undefined) await home.setCleanerOffset(topicPartition, 0);
+    });
     checkOnline(home);
     const held = { log: await opener.open(location, true), home };
     home.logCount++;
