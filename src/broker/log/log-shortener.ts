@@ -64,6 +64,8 @@ export class LogShortener {
     await this.#truncate({ offset }, async () => {
       await log.removeAllRecords(offset);
       log.moveStartTo(offset);
+      // After a crash, a tiered log returns to its checkpointed start offset, and would load an old snapshot.
+      await log.removeSnapshots(() => true);
     });
     if (offset === 0) return;
     // The segment's file name is the only record of an empty log's offset. Without it, the log would restart at 0.

@@ -263,3 +263,18 @@ it('a power failure leaves no hole in a moved log that was once compacted', asyn
     expect(await valuesIn(log), `seed ${seed}`).toEqual(values('v', log.logEndOffset));
   }
 });
+
+it('a crash does not reopen a transaction from before a tiered log was reset', async () => {
+  const config = {
+    tiering: { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 },
+  };
+  const fs = new MemoryFileSystem();
+  const first = await start(fs, config);
+  await first.log.appendAsFollower(produced(8, 0, ['expired'], { isTransactional: true }));
+  await first.logs.close();
+  await (await start(fs, config)).log.truncateFullyAndStartAt(10);
+  fs.kill();
+  const { log } = await start(fs, config);
+  await commit(log, ['new']);
+  expect(log.lastStableOffset).toBe(11);
+});
