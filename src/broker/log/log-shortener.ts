@@ -216,9 +216,12 @@ export class LogShortener {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
     // Flushes skip removed segments. If a power failure undid the removal of an unflushed segment, recovery would
-    // truncate the log at its missing tail.
+    // truncate the log at its missing tail. Avoid `flushTo`, which needs free space to rewrite the leader epochs.
     const [keptOffset] = log.segments.higher(lastOffset)!;
-    if (log.recoveryPoint < keptOffset) await log.flushTo(keptOffset);
+    if (log.recoveryPoint < keptOffset) {
+      for (const segment of deletable) await segment.sync();
+      await log.storage.fs.syncDirectory(log.storage.directory);
+    }
     await log.removeSegments(deletable);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;

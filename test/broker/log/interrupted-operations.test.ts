@@ -278,3 +278,15 @@ it('a crash does not reopen a transaction from before a tiered log was reset', a
   await commit(log, ['new']);
   expect(log.lastStableOffset).toBe(11);
 });
+
+it('retention needs no free space to delete sealed segments after a crash', async () => {
+  const fs = new MemoryFileSystem();
+  const config = { segmentBytes: SIZE * 2, retentionBytes: SIZE };
+  await commit((await start(fs, config)).log, values('v', 5));
+  await drain();
+  fs.kill();
+  const { log } = await start(fs, config);
+  log.updateHighWatermark(log.logEndOffset);
+  fs.capacityBytes = 1;
+  expect(await log.deleteOldSegments()).toBe(2);
+});
