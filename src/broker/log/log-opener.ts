@@ -145,6 +145,13 @@ export class LogOpener {
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });
+    // If recovery truncated flushed records, the records that replace them must not count as flushed.
+    if (home.recoveryPoint(topicPartition) > log.logEndOffset) {
+      await home.setRecoveryPoint(topicPartition, log.recoveryPointCheckpoint).catch(async (error: unknown) => {
+        await log.abandon();
+        throw error;
+      });
+    }
     // Restore the high watermark now. Otherwise the next checkpoint would store 0, and a follower would serve no
     // records.
     log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);

@@ -290,3 +290,29 @@ it('retention needs no free space to delete sealed segments after a crash', asyn
   fs.capacityBytes = 1;
   expect(await log.deleteOldSegments()).toBe(2);
 });
+
+it('discarding a stale copy keeps the checkpoints of the current log in the same directory', async () => {
+  const fs = new MemoryFileSystem();
+  const { logs, log } = await start(fs);
+  await commit(log, ['deleted', 'kept']);
+  log.incrementLogStartOffset(1);
+  await logs.close();
+  const stale = `${log.directory}.${'0'.repeat(32)}-future`;
+  await fs.makeDirectory(stale);
+  await fs.writeFile(`${stale}/partition.metadata`, await fs.readFile(`${log.directory}/partition.metadata`));
+  await start(fs);
+  fs.kill();
+  expect(await valuesIn((await start(fs)).log)).toEqual(['kept']);
+});
+
+it('new records do not count as flushed after recovery has truncated a log below its recovery point', async () => {
+  const fs = new MemoryFileSystem();
+  const { logs, log } = await start(fs);
+  await commit(log, values('v', 5));
+  await logs.close();
+  const path = `${log.directory}/00000000000000000000.log`;
+  await fs.writeFile(path, (await fs.readFile(path)).subarray(0, SIZE * 2 + 9));
+  await commit((await start(fs)).log, values('w', 3));
+  fs.kill();
+  expect((await start(fs)).log.recoveryPoint).toBeLessThanOrEqual(2);
+});

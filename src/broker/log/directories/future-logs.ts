@@ -244,6 +244,8 @@ export class FutureLogs {
     const { log, home } = held;
     home.logCount--;
     await remover.remove(held);
+    // Checkpoint entries are keyed by partition, so they may belong to the current log.
+    if (this.#options.current(log.topicPartition)?.home === home) return;
     await directories.orOffline(home, () => home.forget([log.topicPartition]));
   }
 }

@@ -152,6 +152,10 @@ export class LogDirectory {
     return this.#checkpoints.get(checkpoint)?.get(partitionName(tp))?.offset;
   }
 
+  setRecoveryPoint(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(RECOVERY_POINTS, tp, offset);
+  }
+
   setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
