@@ -213,10 +213,14 @@ export class ReplicaManager {
       this.#create(topic, registration),
     );
     if (!this.#hasStarted) this.#logMissing();
+    const lacksCheckpoint = !this.#hasStarted && this.#followedImage === undefined;
     this.#hasStarted = true;
     this.#imageAtStart = undefined;
     this.#followedImage = undefined;
     if (changed.length + deleted.length > 0) this.#logs.followedMetadata(image.offset);
+    // Without a checkpoint, the next startup infers from the leader epochs that these logs exist. Writing one flushes
+    // their directory entries, so that a power failure cannot make an empty log look lost.
+    if (lacksCheckpoint && topics.length > 0) await this.#logs.checkpointHighWatermarks();
   }
 
   /**

@@ -94,3 +94,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation detects a broker
     await findViolation(MUTATION_SEEDS, runTransactions, /hanging transaction|aborted read/);
   });
 });
+
+it('a log that was created during startup is not reported as lost after a power failure', async () => {
+  expect((await runPowerCuts(181910505)).outcomes.committed).toBeGreaterThan(0);
+});
