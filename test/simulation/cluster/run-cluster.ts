@@ -83,8 +83,11 @@ export interface Variant {
   watch?(world: BrokerCluster, node: Node): void;
   /** Returns the records of a replica. By default, they are read from the replica's disk. */
   bytesOf?(world: BrokerCluster, node: Node, partition: string): Buffer | undefined;
-  /** Waits for background work to finish. Throws a `Violation` if it never does. */
-  settle?(world: BrokerCluster): Promise<void>;
+  /**
+   * Waits for background work to finish. Throws a `Violation` if it never does.
+   * @param mayHang the names of the partitions in which an excused loss may have left a transaction open
+   */
+  settle?(world: BrokerCluster, mayHang: readonly string[]): Promise<void>;
 }
 
 const PLAIN: Variant = { settings: SETTINGS };
@@ -250,7 +253,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   await world.until('the group has read everything', isConsumed, CALM_MS);
   isOver = true;
   await world.settled('readers and copiers end', reading, CALM_MS);
-  await variant.settle?.(world);
+  await variant.settle?.(world, [...orders, ...copies].filter((each) => !intact.includes(each)).map(partitionName));
   const uncommitted = await readAll(world, recorder, 'read_uncommitted', [...orders, ...copies]);
   const finalReads = await readAll(world, recorder, 'read_committed', intact);
 

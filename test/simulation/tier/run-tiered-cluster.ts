@@ -73,10 +73,10 @@ const tiered: Variant = {
     return Buffer.concat([...bytes, local]);
   },
 
-  async settle(world) {
+  async settle(world, mayHang) {
     let open: string[] = [];
     const isSettled = (): boolean => {
-      open = unfinished(world);
+      open = unfinished(world, mayHang);
       return open.length === 0;
     };
     for (let waitedMs = 0; !isSettled(); waitedMs += 500) {
@@ -119,7 +119,7 @@ function storedBefore(
  * Lists the unfinished tiering work: sealed segments that are still on leaders' disks, copies that are neither finished
  * nor abandoned, and orphaned objects.
  */
-function unfinished(world: BrokerCluster): string[] {
+function unfinished(world: BrokerCluster, mayHang: readonly string[]): string[] {
   const found: string[] = [];
   const states = new Map<string, SegmentState>();
   for (const node of world.nodes) {
@@ -127,7 +127,9 @@ function unfinished(world: BrokerCluster): string[] {
       if (!isLeader) continue;
       if (topicPartition.topic === REMOTE_METADATA_TOPIC) readStates(node, name, states);
       if (log.config.tiering === null) continue;
-      const sealed = log.tiered.sealedFrom(0);
+      // As in Kafka, records at or above the last stable offset must not be uploaded.
+      const limit = mayHang.includes(name) ? log.lastStableOffset : Number.POSITIVE_INFINITY;
+      const sealed = log.tiered.sealedFrom(0).filter(({ nextOffset }) => nextOffset <= limit);
       // Size-based retention does not delete the most recent records, even if they are in a sealed segment.
       const end = log.logEndOffset;
       const isKept = sealed[0]?.nextOffset === end && storedBefore(world, topicPartition, end).nextOffset >= end;
