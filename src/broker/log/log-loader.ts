@@ -252,8 +252,8 @@ class LogLoader {
   }
 
   /**
-   * Removes the epochs that have no records. Those that start beyond the log end leave the file immediately: once the
-   * log has grown again, recovery would let them hide the epochs of the new records.
+   * Removes the leader epochs that have no records. If one starts above the log end offset, the checkpoint file is
+   * rewritten immediately. Otherwise, after more appends and another crash, it would hide the new records' epochs.
    */
   async #truncateEpochs(logEndOffset: number): Promise<void> {
     const { fs, directory } = this.#storage;

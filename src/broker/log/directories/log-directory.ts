@@ -152,6 +152,7 @@ export class LogDirectory {
     return this.#checkpoints.get(checkpoint)?.get(partitionName(tp))?.offset;
   }
 
+  /** Updates one entry. Use this during startup, when `lowerRecoveryPoint` would drop the logs not yet loaded. */
   setRecoveryPoint(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(RECOVERY_POINTS, tp, offset);
   }
