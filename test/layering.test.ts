@@ -22,6 +22,13 @@ const runtime = ['common/platform', 'common/collections', 'common/async'];
 const base = ['protocol', ...runtime];
 const configured = [...base, 'common/config', 'common/patterns'];
 const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
+const withHandlers = [
+  ...withMetadata,
+  ...['security', 'raft', 'replication', 'coordinator', 'share', 'scheduler', 'handlers'].map(
+    (name) => `broker/${name}`,
+  ),
+];
+const clusterClient = [...shared, ...withHandlers, 'client', 'broker/ports.ts', 'broker/peers'];
 const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services'];
 
 /** Import rules between top-level folders. */
@@ -31,6 +38,13 @@ const topLevelRules: ImportRules = {
   client: shared,
   admin: [...shared, 'client'],
   broker: shared,
+  // The folders above the handlers may act as clients of their own cluster.
+  'broker/ports.ts': [...shared, 'broker'],
+  'broker/peers': [...shared, 'client', 'broker'],
+  'broker/dispatch': [...shared, 'client', 'broker'],
+  'broker/health': [...shared, 'admin', 'broker'],
+  'broker/mirroring': [...shared, 'client', 'admin', 'broker'],
+  'broker/balancing': [...shared, 'client', 'admin', 'broker'],
   'broker/node': [...shared, 'client', 'admin', 'broker'],
   services: [...shared, 'client', 'admin', 'broker/node/facade.ts'],
   embedded: belowEntryPoints,
@@ -66,17 +80,18 @@ const folderRules: ImportRules = {
   'broker/tier': [...withMetadata, 'common/storage', 'broker/replication'],
   'broker/share': [...withMetadata, 'broker/replication', 'broker/coordinator'],
   'broker/scheduler': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
-  'broker/handlers': [
-    ...withMetadata,
-    ...[
-      'common/security',
-      'broker/security',
-      'broker/raft',
-      'broker/replication',
-      'broker/coordinator',
-      'broker/share',
-      'broker/scheduler',
-    ],
+  'broker/handlers': [...withHandlers, 'common/security'],
+  'broker/settings': [...withHandlers, 'common/net'],
+  'broker/ports.ts': [...withMetadata, 'broker/settings', 'broker/peers'],
+  'broker/peers': clusterClient,
+  'broker/dispatch': clusterClient,
+  'broker/health': [...withMetadata, 'broker/raft', 'admin/health'],
+  'broker/mirroring': [...clusterClient, 'admin'],
+  'broker/balancing': [...clusterClient, 'admin'],
+  'broker/metrics': [
+    ...shared,
+    ...withHandlers,
+    ...['network', 'tier', 'peers', 'dispatch', 'health', 'mirroring'].map((name) => `broker/${name}`),
   ],
   'broker/node': [...shared, 'client', 'admin', 'broker'],
 
@@ -191,6 +206,8 @@ describe('layering', () => {
     ['admin/acls.ts', 'broker/node/facade.ts'],
     ['common/config/units.ts', 'client/cluster.ts'],
     ['broker/handlers/handler.ts', 'client/cluster.ts'],
+    ['broker/mirroring/mirror.ts', 'broker/node/broker.ts'],
+    ['broker/metrics/broker-metrics.ts', 'client/cluster.ts'],
     ['broker/node/broker.ts', 'services/http/context.ts'],
     ['services/http/context.ts', 'broker/node/broker.ts'],
     ['services/http/context.ts', 'broker/node/create-facade.ts'],

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { apis } from '../protocol/schema/requests.ts';
 import { SASL_MECHANISMS } from '../src/broker/config/security/sasl-config.ts';
+import { servedApis } from '../src/broker/dispatch/dispatcher.ts';
 import { brokerHandlers, controllerHandlers } from '../src/broker/handlers/table.ts';
-import { servedApis } from '../src/broker/node/requests/dispatcher.ts';
 import { ACTED_ON } from '../src/common/config/acted-on.ts';
 import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
 

@@ -2,8 +2,8 @@ import { AclOperation } from '../../protocol/acls.ts';
 import { produceRequest } from '../../protocol/schema/00-produce.ts';
 import { deleteTopicsRequest } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
+import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
 import { mayDoToCluster, mayDoToTopic } from '../broker/handlers/access/access.ts';
-import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import { topicsOf } from './request-topics.ts';
 
 /**

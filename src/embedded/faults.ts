@@ -1,8 +1,8 @@
 /** Injects faults, so that tests can check how an application handles broker failures. */
 import { KafkaError } from '../../protocol/errors.ts';
+import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
-import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
 import { ActiveFault, type HeldRequest, type InjectedFault } from './active-fault.ts';

@@ -1,7 +1,7 @@
 import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
+import type { Interceptor } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import { Broker } from '../broker/node/broker.ts';
-import type { Interceptor } from '../broker/node/requests/dispatcher.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';

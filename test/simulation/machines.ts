@@ -12,7 +12,7 @@ import { prepareNodes } from '../../src/cli/nodes/start-nodes.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 // Preload these lazily imported modules, because virtual time does not wait for imports.
-import '../../src/broker/node/requests/sasl-listener.ts';
+import '../../src/broker/dispatch/sasl-listener.ts';
 import '../../src/broker/metadata/auto-voters.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';

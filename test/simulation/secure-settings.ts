@@ -1,5 +1,5 @@
 // Preload this lazily imported module, because virtual time does not wait for imports.
-import '../../src/broker/node/requests/sasl-listener.ts';
+import '../../src/broker/dispatch/sasl-listener.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${MODULE} username="node" password="node's" user_node="node's" user_alice="alice's";`;

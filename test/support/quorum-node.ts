@@ -1,13 +1,13 @@
 import { join } from 'node:path';
+import { Dispatcher, servedApis } from '../../src/broker/dispatch/dispatcher.ts';
+import { RequestStats } from '../../src/broker/dispatch/request-stats.ts';
 import type { ControllerContext } from '../../src/broker/handlers/context.ts';
 import { controllerHandlers } from '../../src/broker/handlers/table.ts';
 import { supportedFeatures } from '../../src/broker/metadata/features.ts';
 import { emptyImage } from '../../src/broker/metadata/image/image.ts';
 import { SocketServer } from '../../src/broker/network/server.ts';
-import { RequestStats } from '../../src/broker/node/metrics/request-stats.ts';
-import { NodeClient } from '../../src/broker/node/peers/node-client.ts';
-import { QuorumNetwork } from '../../src/broker/node/peers/quorum-network.ts';
-import { Dispatcher, servedApis } from '../../src/broker/node/requests/dispatcher.ts';
+import { NodeClient } from '../../src/broker/peers/node-client.ts';
+import { QuorumNetwork } from '../../src/broker/peers/quorum-network.ts';
 import { buildCheckpoint, checkpointName } from '../../src/broker/raft/checkpoint.ts';
 import { KRaftNode, type KRaftNodeOptions } from '../../src/broker/raft/kraft-node.ts';
 import type { Voters } from '../../src/broker/raft/logged-batch.ts';

@@ -3,6 +3,7 @@
 import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
+import { RunningParts } from '../../common/async/running-parts.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
@@ -10,24 +11,23 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { ConfigFollower } from '../config/config-followers.ts';
+import type { AuditLog } from '../dispatch/audit-log.ts';
+import type { LocalClientOptions } from '../dispatch/local-clients.ts';
+import { dataSafetyProblems } from '../health/data-safety.ts';
+import { brokerDiskProblems } from '../health/disk-problems.ts';
+import { quorumProblems } from '../health/quorum-problems.ts';
 import { resetMetadata } from '../metadata/control/reset-control.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
+import { type Activity, watchActivity } from '../metrics/activity.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
+import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
-import type { CertificateExpiry } from './certificate-expiry.ts';
-import type { ConfigFollower } from './config/config-followers.ts';
-import { dataSafetyProblems } from './data-safety.ts';
-import { brokerDiskProblems } from './disk-problems.ts';
-import type { LocalClientOptions } from './local-clients.ts';
-import { type Activity, watchActivity } from './metrics/activity.ts';
 import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.ts';
 import { tierProblems } from './open-tier.ts';
-import { quorumProblems } from './quorum-problems.ts';
-import type { AuditLog } from './requests/audit-log.ts';
-import { RunningParts } from './running-parts.ts';
 
 export type { BrokerOptions };
 
@@ -143,7 +143,7 @@ export class Broker {
 
   /** The broker's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
-    const { brokerMetrics } = await import('./metrics/broker-metrics.ts');
+    const { brokerMetrics } = await import('../metrics/broker-metrics.ts');
     const { node, parts, apis } = this.#opened;
     const { stats, sockets, controllers, loopWatch } = node;
     const logins = [...controllers.logins, ...apis.logins];

@@ -4,6 +4,7 @@
  */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { RunningParts } from '../../common/async/running-parts.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
@@ -11,16 +12,15 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import { type ConfigFollower, ConfigFollowers } from '../config/config-followers.ts';
+import type { AuditLog } from '../dispatch/audit-log.ts';
+import { controllerDiskProblems } from '../health/disk-problems.ts';
+import { quorumProblems } from '../health/quorum-problems.ts';
 import { configResource } from '../metadata/image/image.ts';
 import type { Authorizer } from '../security/authorizer.ts';
+import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
-import type { CertificateExpiry } from './certificate-expiry.ts';
-import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
-import { controllerDiskProblems } from './disk-problems.ts';
 import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
-import { quorumProblems } from './quorum-problems.ts';
-import type { AuditLog } from './requests/audit-log.ts';
-import { RunningParts } from './running-parts.ts';
 
 export class ControllerNode {
   readonly #node: OpenNode;
@@ -96,7 +96,7 @@ export class ControllerNode {
 
   /** The node's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
-    const { nodeMetrics } = await import('./metrics/broker-metrics.ts');
+    const { nodeMetrics } = await import('../metrics/broker-metrics.ts');
     const { parts, stats, sockets, controllers, loopWatch } = this.#node;
     return nodeMetrics({
       ...parts,

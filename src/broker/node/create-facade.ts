@@ -4,8 +4,8 @@ import { buildBrokerConfig } from '../config/broker-config-builder.ts';
 import { levelsOfRelease } from '../metadata/releases.ts';
 import { httpLogins } from '../security/sasl/mechanisms.ts';
 import { MetadataCredentials } from '../security/sasl/scram-credentials.ts';
+import { connectionLimits, quotaWindows } from '../settings/settings.ts';
 import type { Broker } from './broker.ts';
-import { connectionLimits, quotaWindows } from './config/settings.ts';
 import type { ControllerNode } from './controller-node.ts';
 import type { BrokerFacade, NodeFacade } from './facade.ts';
 

@@ -16,12 +16,12 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { HttpLogins } from '../../common/security/sasl-mechanism.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { ConfigFollower } from '../config/config-followers.ts';
+import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
+import type { Activity } from '../metrics/activity.ts';
 import type { Requester } from '../security/authorizer.ts';
 import type { QuotaUsage } from '../security/quotas/budget.ts';
-import type { ConfigFollower } from './config/config-followers.ts';
-import type { LocalClientOptions } from './local-clients.ts';
-import type { Activity } from './metrics/activity.ts';
 
 /** The startup configuration that services read: all `http.*` and `schema.registry.*` keys, and a few others. */
 export type ServiceConfig = Pick<

@@ -5,45 +5,45 @@
  */
 
 import type { ClientPorts } from '../../client/broker-connection.ts';
+import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
+import { watchAutoBalance } from '../balancing/watch.ts';
+import { ConfigFollowers } from '../config/config-followers.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { warningsAboutAltered } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
+import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
+import type { Interceptor } from '../dispatch/dispatcher.ts';
+import { LocalClients } from '../dispatch/local-clients.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
+import { ClientMetrics } from '../metrics/client-metrics.ts';
+import { MirrorWatch } from '../mirroring/watch.ts';
+import { BrokerClient } from '../peers/broker-client.ts';
+import { ProducerIds } from '../peers/producer-ids.ts';
+import { TopicCreation } from '../peers/topic-creation.ts';
+import type { BrokerPorts } from '../ports.ts';
 import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
 import { ParkedRequests } from '../replication/parked-requests.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { watchAutoBalance } from './balancing/watch.ts';
+import { remoteMetadataTopic } from '../settings/coordinator-topics.ts';
+import { connectionLimits } from '../settings/settings.ts';
 import { BrokerMetadata } from './broker-metadata.ts';
-import { ConfigFollowers } from './config/config-followers.ts';
-import { remoteMetadataTopic } from './config/coordinator-topics.ts';
-import { advertisedEndpoints } from './config/listeners.ts';
-import { connectionLimits } from './config/settings.ts';
-import { LocalClients } from './local-clients.ts';
-import { ClientMetrics } from './metrics/client-metrics.ts';
-import { MirrorWatch } from './mirroring/watch.ts';
+import { advertisedEndpoints } from './listeners.ts';
+import { brokerApis, type NodeApis } from './node-apis.ts';
 import { openCoordinators } from './open-coordinators.ts';
+import { openFetchers } from './open-fetchers.ts';
 import { brokerLife, type ClusterMember } from './open-metadata.ts';
 import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
 import { openScrub } from './open-scrub.ts';
 import { openShares } from './open-shares.ts';
 import { openStorage } from './open-storage.ts';
 import { followMetadata, openTier, type TierFactory } from './open-tier.ts';
-import { BrokerClient } from './peers/broker-client.ts';
-import type { BrokerPorts } from './ports.ts';
-import { ProducerIds } from './producer-ids.ts';
-import { openFetchers } from './replica-fetchers.ts';
-import { DeferredDispatcher } from './requests/deferred-dispatcher.ts';
-import type { Interceptor } from './requests/dispatcher.ts';
-import { brokerApis, type NodeApis } from './requests/node-apis.ts';
-import type { RunningParts } from './running-parts.ts';
-import { TopicCreation } from './topic-creation.ts';
 
 export interface BrokerOptions extends NodeOptions {
   /** Called before each client request is handled, for fault injection in tests. */

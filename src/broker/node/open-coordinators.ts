@@ -20,6 +20,11 @@ import type { SharePositions } from '../handlers/context.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import type { ProducerIds } from '../peers/producer-ids.ts';
+import { sharePositions } from '../peers/share-positions.ts';
+import { openTransactionalWrites, VerificationStats } from '../peers/transaction-checks.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TransactionalWrite, TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
@@ -28,14 +33,9 @@ import {
   scheduledMessagesTopic,
   shareStateTopic,
   transactionTopic,
-} from './config/coordinator-topics.ts';
-import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from './config/settings.ts';
+} from '../settings/coordinator-topics.ts';
+import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from '../settings/settings.ts';
 import { openScheduler } from './open-scheduler.ts';
-import type { BrokerClient } from './peers/broker-client.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { ProducerIds } from './producer-ids.ts';
-import { sharePositions } from './share-positions.ts';
-import { openTransactionalWrites, VerificationStats } from './transaction-checks.ts';
 
 export interface OpenCoordinators extends ReturnType<typeof openScheduler> {
   readonly groups: GroupCoordinator;

@@ -11,14 +11,14 @@ import type { ControllerAddress } from '../config/quorum-config.ts';
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
 import { MetadataNode } from '../metadata/metadata-node.ts';
+import { ControllerChannel } from '../peers/controller-channel.ts';
+import { QuorumNetwork } from '../peers/quorum-network.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { VoterEndpoint } from '../raft/messages.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
-import { controllerEndpoints } from './config/listeners.ts';
-import { raftConfig, snapshotConfig } from './config/settings.ts';
-import { ControllerChannel } from './controller/controller-channel.ts';
+import { raftConfig, snapshotConfig } from '../settings/settings.ts';
 import { type FirstStartPorts, firstStart } from './first-start.ts';
-import { QuorumNetwork } from './peers/quorum-network.ts';
-import type { BrokerPorts } from './ports.ts';
+import { controllerEndpoints } from './listeners.ts';
 
 export interface ClusterMember {
   readonly metadata: MetadataNode;

@@ -3,6 +3,7 @@
  * controller APIs, and the channel to the active controller.
  */
 
+import type { RunningParts } from '../../common/async/running-parts.ts';
 import { Scheduler } from '../../common/async/scheduler.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -22,34 +23,33 @@ import { InlineSandbox, type Sandbox } from '../../common/platform/workers/sandb
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
+import { AuditLog } from '../dispatch/audit-log.ts';
+import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
+import { RequestStats } from '../dispatch/request-stats.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
+import { LoopWatch } from '../metrics/loop-watch.ts';
 import { SocketServer } from '../network/server.ts';
+import type { ControllerChannel } from '../peers/controller-channel.ts';
+import { usableLogDirs } from '../peers/log-dirs.ts';
+import { NodeConnections } from '../peers/node-connections.ts';
+import type { BrokerPorts } from '../ports.ts';
 import { Authorizer } from '../security/authorizer.ts';
+import { CertificateExpiry } from '../security/certificate-expiry.ts';
+import type { ListenersTls } from '../security/listener-tls.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
-import { CertificateExpiry } from './certificate-expiry.ts';
-import { ConfigView } from './config/config-view.ts';
-import type { ListenersTls } from './config/listener-tls.ts';
-import { listenersTls } from './config/listeners.ts';
-import { netLimits, netListeners, quotaWindows, whereHttpIs } from './config/settings.ts';
-import type { ControllerChannel } from './controller/controller-channel.ts';
+import { ConfigView } from '../settings/config-view.ts';
+import { netLimits, netListeners, quotaWindows, whereHttpIs } from '../settings/settings.ts';
 import { DefaultExecutor } from './default-executor.ts';
-import { usableLogDirs } from './log-dirs.ts';
-import { LoopWatch } from './metrics/loop-watch.ts';
-import { RequestStats } from './metrics/request-stats.ts';
+import type { NodeParts } from './handler-context.ts';
+import { listenersTls } from './listeners.ts';
+import { controllerApis, type NodeApis, newControllerApis } from './node-apis.ts';
 import { openChannel, openMetadata } from './open-metadata.ts';
-import { NodeConnections } from './peers/node-connections.ts';
-import type { BrokerPorts } from './ports.ts';
-import { AuditLog } from './requests/audit-log.ts';
-import { DeferredDispatcher } from './requests/deferred-dispatcher.ts';
-import type { NodeParts } from './requests/handler-context.ts';
-import { controllerApis, type NodeApis, newControllerApis } from './requests/node-apis.ts';
-import type { RunningParts } from './running-parts.ts';
 
 export interface NodeOptions {
   readonly config: BrokerConfig;

@@ -2,12 +2,12 @@
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import { brokerProducer, sendBatch } from '../peers/broker-producer.ts';
+import type { ProducerIds } from '../peers/producer-ids.ts';
+import type { BrokerPorts } from '../ports.ts';
 import { MessageScheduler } from '../scheduler/message-scheduler.ts';
 import { SchedulerClient } from '../scheduler/scheduler-client.ts';
-import type { BrokerClient } from './peers/broker-client.ts';
-import { brokerProducer, sendBatch } from './peers/broker-producer.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { ProducerIds } from './producer-ids.ts';
 
 /**
  * The timeout for delivering messages to their topic. It is short because a write that is waiting for a partition's

@@ -4,15 +4,15 @@
  */
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import type { RunningParts } from '../../common/async/running-parts.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { Scrub } from '../replication/scrub.ts';
 import { type RepairSource, SegmentRepair } from '../replication/segment-repair.ts';
-import type { BrokerClient } from './peers/broker-client.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { RunningParts } from './running-parts.ts';
 
 const READ_BYTES = 1024 ** 2;
 

@@ -3,14 +3,14 @@
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import { brokerProducer } from '../peers/broker-producer.ts';
+import type { TopicCreation } from '../peers/topic-creation.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
 import { type SharePorts, ShareStats } from '../share/share-ports.ts';
-import type { BrokerClient } from './peers/broker-client.ts';
-import { brokerProducer } from './peers/broker-producer.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { TopicCreation } from './topic-creation.ts';
 
 interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;

@@ -1,18 +1,18 @@
 /** Opens the broker's logs and creates the replica manager. */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import type { RunningParts } from '../../common/async/running-parts.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { dataSafetyFindings } from '../health/data-safety.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
 import { DirectoryId, type MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
+import { LogDirs } from '../peers/log-dirs.ts';
+import type { BrokerPorts } from '../ports.ts';
 import { LogDirMoves } from '../replication/log-dir-moves.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
-import { dataSafetyFindings } from './data-safety.ts';
-import { LogDirs } from './log-dirs.ts';
 import type { ClusterMember } from './open-metadata.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { RunningParts } from './running-parts.ts';
 
 export interface Storage {
   readonly logs: LogManager;

@@ -7,12 +7,12 @@ import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import type { ControllerChannel } from '../peers/controller-channel.ts';
+import type { TopicCreation } from '../peers/topic-creation.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Tier, TierOptions } from '../tier/tier.ts';
-import type { ControllerChannel } from './controller/controller-channel.ts';
-import type { BrokerClient } from './peers/broker-client.ts';
-import type { BrokerPorts } from './ports.ts';
-import type { TopicCreation } from './topic-creation.ts';
 
 interface Dependencies extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory' | 'repair'> {
   readonly metadata: MetadataNode;

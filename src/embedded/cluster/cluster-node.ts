@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import type { Intercepted, Interceptor } from '../../broker/dispatch/dispatcher.ts';
 import type { Broker } from '../../broker/node/broker.ts';
-import type { Intercepted, Interceptor } from '../../broker/node/requests/dispatcher.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { schemasOf } from '../../client/local/local-requests.ts';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import type { Finding } from '../../../src/admin/health/finding.ts';
-import { CertificateExpiry } from '../../../src/broker/node/certificate-expiry.ts';
+import { CertificateExpiry } from '../../../src/broker/security/certificate-expiry.ts';
 import { diagnose } from '../../../src/cli/commands/diagnosis.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';

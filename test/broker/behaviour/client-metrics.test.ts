@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ClientMetricTotals } from '../../../src/broker/node/metrics/client-metric-totals.ts';
-import { decodeMetrics, type Measured } from '../../../src/broker/node/metrics/otlp-metrics.ts';
+import { ClientMetricTotals } from '../../../src/broker/metrics/client-metric-totals.ts';
+import { decodeMetrics, type Measured } from '../../../src/broker/metrics/otlp-metrics.ts';
 
 /**
  * A `MetricsData` message serialized by the OpenTelemetry classes in Apache Kafka's client jar. It contains gauges,

@@ -11,7 +11,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { type Field, type Fields, inVersions, versionRange } from '../../../protocol/schema/table.ts';
-import { Served } from '../../../src/broker/node/requests/running-request.ts';
+import { Served } from '../../../src/broker/dispatch/running-request.ts';
 import { sharedHttp } from '../../services/http/support.ts';
 import { Client } from '../../services/http/websocket-client.ts';
 import * as api from '../../support/apis.ts';

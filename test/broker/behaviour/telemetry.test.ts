@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { configKey, emptyImage, type MetadataImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
-import { ClientMetrics } from '../../../src/broker/node/metrics/client-metrics.ts';
+import { ClientMetrics } from '../../../src/broker/metrics/client-metrics.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';

@@ -1,8 +1,8 @@
 /** Checks that the API tables built from the request handlers match Apache Kafka's list of APIs (`ApiKeys`). */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { servedApis } from '../../../src/broker/dispatch/dispatcher.ts';
 import { brokerHandlers, controllerHandlers, isForwardable } from '../../../src/broker/handlers/table.ts';
-import { servedApis } from '../../../src/broker/node/requests/dispatcher.ts';
 
 interface KafkaApi {
   readonly apiKey: number;

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Log } from '../../../src/broker/log/log.ts';
-import { BrokerClient } from '../../../src/broker/node/peers/broker-client.ts';
+import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { ACCEPT, GAP, REJECT, RELEASE } from '../../support/share-member.ts';

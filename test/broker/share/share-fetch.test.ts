@@ -5,7 +5,7 @@
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
-import { shareMetrics } from '../../../src/broker/node/metrics/share-metrics.ts';
+import { shareMetrics } from '../../../src/broker/metrics/share-metrics.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
 import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
 import * as api from '../../support/apis.ts';

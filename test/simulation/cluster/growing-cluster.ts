@@ -3,8 +3,8 @@
  * writing.
  */
 // Preload these lazily imported modules, because virtual time does not wait for imports.
-import '../../../src/broker/node/requests/sasl-listener.ts';
-import '../../../src/broker/node/balancing/auto-balancer.ts';
+import '../../../src/broker/dispatch/sasl-listener.ts';
+import '../../../src/broker/balancing/auto-balancer.ts';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';

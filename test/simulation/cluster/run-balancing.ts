@@ -2,7 +2,7 @@
  * Simulates a self-balancing cluster: brokers join, one node crashes during the reassignments, and one is lost
  * permanently.
  */
-import { ClusterHistory } from '../../../src/broker/node/balancing/cluster-history.ts';
+import { ClusterHistory } from '../../../src/broker/balancing/cluster-history.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { Timeout } from '../world.ts';

@@ -3,14 +3,14 @@
  * mirror is then promoted.
  */
 // Preload this lazily imported module, because virtual time does not wait for imports.
-import '../../../src/broker/node/mirroring/mirrors.ts';
+import '../../../src/broker/mirroring/mirrors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MirrorDefinition } from '../../../src/admin/mirror/definition.ts';
 import { promoteMirror, startMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { PartitionCopy } from '../../../src/broker/node/mirroring/partition-copy.ts';
+import { PartitionCopy } from '../../../src/broker/mirroring/partition-copy.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';

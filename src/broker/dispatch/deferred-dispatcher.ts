@@ -1,0 +1,35 @@
+import type { Connection, FrameHandler, ResponseTurn } from '../../common/net/connection.ts';
+
+/** Handles a request before the node is ready, or returns undefined if the request has to wait. */
+export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
+
+/** Dispatches requests in order, deferring them until the node is ready. */
+export class DeferredDispatcher {
+  /** Handles certain requests before the node is ready. */
+  early: EarlyHandler | undefined;
+  readonly #ready: Promise<void>;
+  #resolveReady: () => void = () => {};
+  #dispatch: FrameHandler | undefined;
+
+  constructor() {
+    this.#ready = new Promise((resolve) => {
+      this.#resolveReady = resolve;
+    });
+  }
+
+  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
+    if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, turn);
+    const response = this.early?.(frame, connection, turn);
+    if (response !== undefined) return response;
+    return this.#ready.then(() => this.#dispatch!(frame, connection, turn));
+  }
+
+  get isReady(): boolean {
+    return this.#dispatch !== undefined;
+  }
+
+  start(dispatch: FrameHandler): void {
+    this.#dispatch = dispatch;
+    this.#resolveReady();
+  }
+}

@@ -1,0 +1,290 @@
+import { codec } from '../../../protocol/codec.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { decodeRequestHeader, encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
+import { apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
+import { type Message, type VersionRange, versionRange } from '../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import type { MessagePart } from '../../../protocol/wire/message-part.ts';
+import { NameCache } from '../../../protocol/wire/name-cache.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
+import { Writer } from '../../../protocol/wire/writer.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
+import type { BrokerContext, ServedApi, ServingContext } from '../handlers/context.ts';
+import { CloseConnection, type Handler } from '../handlers/handler.ts';
+import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
+import { isForwardable } from '../handlers/table.ts';
+import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
+import type { RequestStats } from './request-stats.ts';
+import { type Request, RunningRequest, Served } from './running-request.ts';
+
+/**
+ * Requests with more array elements than this are processed one at a time, because each can use hundreds of megabytes
+ * of memory.
+ */
+const HUGE_ELEMENTS = 50_000;
+/** A request smaller than this rarely contains more than `HUGE_ELEMENTS` array elements. */
+const HUGE_BYTES = 1024 * 1024;
+
+/** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
+export interface Intercepted<Context = BrokerContext> {
+  readonly handler: Pick<Handler, 'request' | 'response'>;
+  readonly request: object;
+  readonly context: RequestContext;
+  readonly broker: Context;
+  /**
+   * Callbacks that run in order after the request is handled and before its response is sent. Like an `Interceptor`,
+   * they can delay or replace the response, or close the connection.
+   */
+  readonly afterwards: (() => Promise<void> | undefined)[];
+}
+
+/**
+ * A hook that runs before a request is handled. It returns undefined to let the request continue immediately, or a
+ * promise to delay it. If the hook fails with a `KafkaError`, that error is sent as the response; if it fails with
+ * `CloseConnection`, the connection is closed.
+ */
+export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
+
+type HandlerOf<Context extends ServingContext> = Handler<Message, Message, Context>;
+
+/**
+ * Returns the range of API versions that the handler serves. The latest version is excluded if Kafka marks it as
+ * unstable.
+ */
+function servedVersions({ request }: Pick<Handler, 'request'>): VersionRange {
+  const { low, high } = versionRange(request.versions);
+  return { low, high: request.latestVersionUnstable === true ? high - 1 : high };
+}
+
+/** Returns the APIs that the ApiVersions response advertises for these handlers. */
+export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdvertised'>[]): ServedApi[] {
+  return handlers.map((handler) => {
+    const { low, high } = servedVersions(handler);
+    const { request, isAdvertised } = handler;
+    return { apiKey: request.apiKey!, minVersion: low, maxVersion: high, isAdvertised };
+  });
+}
+
+/**
+ * Processes a frame: decodes the header and body, runs the handler, and encodes the response. As in Kafka, invalid
+ * frames and unsupported requests close the connection, except that an unsupported ApiVersions version gets an error
+ * response.
+ */
+export class Dispatcher<Context extends ServingContext> {
+  readonly #byKey: (Served<Context> | undefined)[] = [];
+  readonly #names = new NameCache();
+  readonly #broker: Context;
+  readonly #stats: RequestStats;
+  readonly #principalOf: PrincipalOf;
+  readonly #intercept: Interceptor<Context> | undefined;
+  readonly #hugeRequests = new Mutex();
+
+  constructor(
+    handlers: readonly HandlerOf<Context>[],
+    broker: Context,
+    stats: RequestStats,
+    principalOf: PrincipalOf,
+    intercept?: Interceptor<Context> | undefined,
+  ) {
+    this.#broker = broker;
+    this.#stats = stats;
+    this.#principalOf = principalOf;
+    this.#intercept = intercept;
+    for (const handler of handlers) {
+      const versions = servedVersions(handler);
+      const { name, apiKey } = handler.request;
+      this.#byKey[apiKey!] = new Served(handler, versions, stats.of(name, versions.high));
+    }
+  }
+
+  /**
+   * Handles a request frame. Call this in the order in which the frames arrive. If this method throws or rejects, the
+   * connection is closed. If `failure` is given, that error is sent as the response and the handler is not run.
+   */
+  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
+    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
+    const served = this.#byKey[apiKey];
+    if (served === undefined)
+      throw new CloseConnection(`request with API key ${apiKey}, which is not supported on this listener`);
+    const { handler, versions } = served;
+    const { header, body } = decodeRequestHeader(frame, handler.request, this.#names);
+    if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
+      if (apiKey === apiVersionsResponse.apiKey) return this.#unsupportedApiVersions(header.correlationId, failure);
+      throw new CloseConnection(
+        `${handler.request.name} version ${header.apiVersion}, which is not supported on this listener`,
+      );
+    }
+    const start = body.position;
+    const request = served.decode(header.apiVersion, body);
+    failure ??= this.#limitError(body);
+    if (request === undefined) {
+      turn.holdNext();
+      const mayBeHuge = frame.length > HUGE_BYTES || body.elementsLeft < -HUGE_ELEMENTS;
+      return this.#serveLarge(served, header, new Reader(frame, start), mayBeHuge, connection, turn, failure);
+    }
+    return this.#serve(served, header, request, 0, frame, connection, turn, failure);
+  }
+
+  /**
+   * @param elements the number of array elements in the request, or 0 if the request is too small to need time slicing
+   */
+  #serve(
+    served: Served<Context>,
+    header: RequestHeader,
+    request: Request,
+    elements: number,
+    frame: Buffer,
+    connection: Connection,
+    turn: ResponseTurn,
+    failure: KafkaError | undefined,
+  ): ReturnType<FrameHandler> {
+    const { handler, stats } = served;
+    stats.requests[header.apiVersion]!++;
+    const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
+    // Skip quotas during authentication. All clients are ANONYMOUS at that stage and would share one quota, so one
+    // client could get all the others throttled.
+    const isAuthenticating = context.session.sasl?.isComplete === false;
+    context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
+    this.#stats.began(stats, context);
+    const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    if (failure !== undefined) return running.failed(failure);
+    if (this.#intercept === undefined) return running.serve();
+    const afterwards: Intercepted['afterwards'] = [];
+    const serve = (): ReturnType<FrameHandler> =>
+      afterwards.length === 0 ? running.serve() : respondAfter(running, afterwards);
+    try {
+      const held = this.#intercept({ handler, request, context, broker: this.#broker, afterwards });
+      if (held === undefined) return serve();
+      context.quota?.suspend();
+      return held.then(serve, (failure) => running.failed(failure));
+    } catch (failure) {
+      return running.failed(failure);
+    }
+  }
+
+  async #serveLarge(
+    served: Served<Context>,
+    header: RequestHeader,
+    body: Reader,
+    mayBeHuge: boolean,
+    connection: Connection,
+    turn: ResponseTurn,
+    failure: KafkaError | undefined,
+  ): Promise<FrameResponse> {
+    // Wait until this request is next in line to respond before taking the lock. Otherwise a client that is not reading
+    // its responses could hold the lock and block other clients.
+    if (mayBeHuge) await turn.comes();
+    const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
+    try {
+      const { request, elements } = await this.#decodeLarge(served, header, body);
+      // If the request turns out not to be huge, release the lock before handling it, because a Fetch may wait a long
+      // time for records.
+      if (elements <= HUGE_ELEMENTS) leaveLine();
+      failure ??= this.#limitError(body);
+      return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
+    } finally {
+      leaveLine();
+    }
+  }
+
+  async #decodeLarge(served: Served<Context>, { apiVersion }: RequestHeader, body: Reader) {
+    const { elementsLeft } = body;
+    const request = await served.decodeInSlices(apiVersion, body, this.#broker.scheduler.slices());
+    return { request, elements: elementsLeft - body.elementsLeft };
+  }
+
+  /**
+   * Returns the error for a request that exceeds a limit in `request-limits.ts`. The error is also logged, because many
+   * response types have no field for an error message.
+   */
+  #limitError({ violation }: Reader): KafkaError | undefined {
+    if (violation === undefined) return undefined;
+    const { warnings, logger } = this.#broker;
+    warnings.warn('request limit', (leftOut) => logger.warn({ leftOut }, `invalid request: ${violation}`));
+    return new KafkaError('INVALID_REQUEST', violation);
+  }
+
+  /** Handles a forwarded request. `envelope` carries the original client's principal and host. */
+  async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
+    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
+    if (isForwardable(apiKey, this.#broker.listenerType) === false) {
+      throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
+    }
+    const served = this.#byKey[apiKey];
+    // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
+    if (served === undefined)
+      throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope does not contain a supported request');
+    const { handler, versions } = served;
+    let header: RequestHeader;
+    let request: Request | undefined;
+    let elements = 0;
+    let refusal: KafkaError | undefined;
+    try {
+      const decoded = decodeRequestHeader(frame, handler.request);
+      header = decoded.header;
+      if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
+        throw new DecodeError(
+          `${handler.request.name} version ${header.apiVersion}, which is not supported on this listener`,
+        );
+      }
+      const start = decoded.body.position;
+      request = served.decode(header.apiVersion, decoded.body);
+      refusal = this.#limitError(decoded.body);
+      if (request === undefined) {
+        const body = new Reader(frame, start);
+        ({ request, elements } = await this.#decodeLarge(served, header, body));
+        refusal ??= this.#limitError(body);
+      }
+    } catch (cause) {
+      throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
+    }
+    const { apiVersion, correlationId, clientId } = header;
+    // Do not time the request here, because the broker that received it from the client has already counted and timed
+    // it.
+    const startedMs = Number.NaN;
+    // Do not pause this shared connection; the forwarding broker throttles the client's connection instead.
+    const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
+    const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
+    const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
+    const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    try {
+      if (refusal !== undefined) throw refusal;
+      return (await running.encode(await running.handle())) ?? [];
+    } catch (failure) {
+      // Rethrow NOT_CONTROLLER so that the forwarding broker retries with the new controller. The client never sees
+      // this error.
+      if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') throw failure;
+      return (await running.failed(failure)) ?? [];
+    }
+  }
+
+  /**
+   * Responds to an ApiVersions request whose version is not supported. As specified in KIP-511, the response uses
+   * version 0 and contains an error and the supported version range, so that the client can retry.
+   */
+  #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
+    const { apiKey, versions } = apiVersionsResponse;
+    const { low, high } = versionRange(versions);
+    const apiKeys = failure === undefined ? [{ apiKey, minVersion: low, maxVersion: high }] : [];
+    const errorCode = failure?.errorCode ?? ErrorCode.UNSUPPORTED_VERSION;
+    const writer = new Writer();
+    encodeResponseHeader(apiVersionsResponse, 0, correlationId, writer);
+    codec(apiVersionsResponse, 0).encode({ errorCode, apiKeys }, writer);
+    return writer.buffers();
+  }
+}
+
+/** Handles the request, then runs the interceptor's `afterwards` callbacks before sending the response. */
+async function respondAfter<Context extends ServingContext>(
+  running: RunningRequest<Context>,
+  afterwards: Intercepted['afterwards'],
+): Promise<FrameResponse> {
+  const response = await running.serve();
+  try {
+    for (const step of afterwards) await step();
+  } catch (failure) {
+    return running.failed(failure);
+  }
+  return response;
+}

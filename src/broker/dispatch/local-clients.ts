@@ -1,0 +1,130 @@
+import { BrokerConnection, type ClientPorts, type Excerpt } from '../../client/broker-connection.ts';
+import { LocalClient } from '../../client/local/local-client.ts';
+import { Throttles } from '../../client/throttles.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Connection, FrameHandler } from '../../common/net/connection.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { javaAddress } from '../../common/platform/network/ip-address.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import type { Random } from '../../common/platform/random.ts';
+import type { Tracing } from '../../common/platform/tracing.ts';
+import { ANONYMOUS, type Principal } from '../../common/security/principal.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { brokerHandlers } from '../handlers/table.ts';
+import type { Endpoint } from '../metadata/image/image.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import { servedApis } from './dispatcher.ts';
+import { introduce } from './request-context.ts';
+
+export interface LocalClientOptions {
+  /** The client ID. Defaults to `samsa-local`. */
+  readonly clientId?: string;
+  /**
+   * The name of the listener that the client is treated as being connected to. Defaults to the first non-controller
+   * listener.
+   */
+  readonly listenerName?: string;
+  /**
+   * The address and port of the remote client on whose behalf requests are made, such as an HTTP caller. Defaults to
+   * this machine.
+   */
+  readonly clientHost?: string;
+  readonly clientPort?: number;
+  /** The authenticated user. Default: ANONYMOUS. */
+  readonly principal?: Principal;
+  /** The maximum size of a record extracted from a compressed batch. Default: no limit. */
+  readonly maxRecordBytes?: number;
+}
+
+export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption'> {
+  /** The request handler, which is the same one that serves network connections. */
+  readonly serve: FrameHandler;
+  readonly config: BrokerConfig;
+  readonly advertisedListeners: readonly Endpoint[];
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly excerpt: Excerpt;
+  readonly scheduler: Scheduler;
+  readonly brokerClient: BrokerClient;
+  readonly tracing?: Tracing | undefined;
+}
+
+export class LocalClients {
+  readonly #options: LocalClientsOptions;
+  readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
+  readonly #open = new Set<LocalClient>();
+  /**
+   * The throttle state, which is shared by all clients with the same user and client ID, because HTTP clients often
+   * reconnect for each request.
+   */
+  readonly throttles: Throttles;
+  #isClosed = false;
+
+  constructor(options: LocalClientsOptions) {
+    this.#options = options;
+    this.throttles = new Throttles(options.clock);
+  }
+
+  /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
+  open(options: LocalClientOptions): LocalClient {
+    const { serve, config, clock, random, network, tracing, excerpt, scheduler, brokerClient } = this.#options;
+    const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = Number.POSITIVE_INFINITY } = options;
+    // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
+    const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
+    const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
+    const { address, ...listener } = this.#listener(options.listenerName);
+    const client = new LocalClient({
+      clientId,
+      clock,
+      random,
+      network,
+      tracing,
+      excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
+      scheduler,
+      onCorruption: this.#options.onCorruption,
+      throttles: this.throttles.of(user.principal.name).of(clientId),
+      address,
+      newestVersions: this.#newestVersions,
+      openOther:
+        listener.securityProtocol === 'PLAINTEXT' && user.principal.name === ANONYMOUS.name
+          ? BrokerConnection.open
+          : (other) => brokerClient.connectAs(user, other, listener.listenerName),
+      serve: principal === undefined ? serve : servedAs(principal, serve),
+      identity: { ...listener, clientHost, clientPort },
+      maxRequestBytes: config.socketRequestMaxBytes,
+    });
+    client.onClose(() => void this.#open.delete(client));
+    this.#open.add(client);
+    if (this.#isClosed) void client.close();
+    return client;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#open].map((client) => client.close()));
+  }
+
+  #listener(name = this.#options.config.advertisedListeners[0]!.name) {
+    const { config, advertisedListeners } = this.#options;
+    const address = advertisedListeners.find((each) => each.name === name);
+    if (address === undefined) {
+      const names = advertisedListeners.map((each) => each.name).join(', ');
+      throw new RangeError(`unknown listener ${name}: expected one of ${names}`);
+    }
+    return { address, listenerName: name, securityProtocol: config.securityProtocols.get(name) ?? 'PLAINTEXT' };
+  }
+}
+
+/**
+ * Wraps `serve` so that every connection that the client opens gets the given principal. A client can have several
+ * connections, because cancellable requests use their own.
+ */
+function servedAs(principal: Principal, serve: FrameHandler): FrameHandler {
+  const introduced = new WeakSet<Connection>();
+  return (frame, connection, turn) => {
+    if (!introduced.has(connection)) introduce(connection, principal, null);
+    introduced.add(connection);
+    return serve(frame, connection, turn);
+  };
+}

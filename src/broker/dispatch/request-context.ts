@@ -1,0 +1,120 @@
+import type { RequestHeader } from '../../../protocol/headers.ts';
+import type { Connection, ResponseTurn } from '../../common/net/connection.ts';
+import { type Principal, principalName } from '../../common/security/principal.ts';
+import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
+import type { RequestQuota } from '../security/quotas/request-quota.ts';
+import type { RequestStats } from './request-stats.ts';
+
+/** The name and version that Kafka reports for client software that has not identified itself. */
+const UNKNOWN = 'unknown';
+
+/**
+ * The state shared by all requests on a connection. If the principal changes, requests that have already started keep
+ * the old one.
+ */
+interface Peer {
+  readonly clientHost: string;
+  principal: Principal;
+  readonly session: ClientSession;
+}
+
+/** Determines the principal of a connection's client. If this function throws, the connection is closed. */
+export type PrincipalOf = (connection: Connection) => Principal;
+
+const peers = new WeakMap<Connection, Peer>();
+
+function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
+  const known = peers.get(connection);
+  if (known !== undefined) return known;
+  const principal = principalOf(connection);
+  if (connection.securityProtocol === 'SSL') connection.admit(principalName(principal));
+  return introduce(connection, principal, null);
+}
+
+/**
+ * Sets a connection's principal before its first request. Use this for connections whose principal cannot be determined
+ * by `PrincipalOf`.
+ */
+export function introduce(connection: Connection, principal: Principal, sasl: ClientSession['sasl']): Peer {
+  const peer: Peer = {
+    clientHost: `/${connection.clientHost}`,
+    principal,
+    session: { softwareName: UNKNOWN, softwareVersion: UNKNOWN, sasl },
+  };
+  peers.set(connection, peer);
+  return peer;
+}
+
+export class ConnectionRequestContext implements RequestContext {
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly clientId: string;
+  readonly clientHost: string;
+  readonly clientPort: number;
+  readonly listenerName: string;
+  readonly securityProtocol: RequestContext['securityProtocol'];
+  readonly principal: Principal;
+  readonly session: ClientSession;
+  readonly isForwarded = false;
+  quota: RequestQuota | null = null;
+  decisions: RequestContext['decisions'] = null;
+  hasRecords = false;
+  readonly startedMs: number;
+  workedSinceMs: number;
+  readonly #stats: RequestStats;
+  readonly #connection: Connection;
+  readonly #turn: ResponseTurn;
+
+  constructor(
+    { apiVersion, correlationId, clientId }: RequestHeader,
+    connection: Connection,
+    turn: ResponseTurn,
+    stats: RequestStats,
+    principalOf: PrincipalOf,
+  ) {
+    const { clientHost, principal, session } = peerOf(connection, principalOf);
+    this.apiVersion = apiVersion;
+    this.correlationId = correlationId;
+    this.clientId = clientId ?? '';
+    this.clientHost = clientHost;
+    this.clientPort = connection.clientPort;
+    this.listenerName = connection.listenerName;
+    this.securityProtocol = connection.securityProtocol;
+    this.principal = principal;
+    this.session = session;
+    this.startedMs = stats.now();
+    this.workedSinceMs = this.startedMs;
+    this.#stats = stats;
+    this.#connection = connection;
+    this.#turn = turn;
+  }
+
+  get acceptsFileRegions(): boolean {
+    return this.#turn.acceptsFileRegions;
+  }
+
+  onDisconnect(callback: () => void): () => void {
+    return this.#connection.onClose(callback);
+  }
+
+  responseTurn(): boolean | Promise<boolean> {
+    return this.#turn.comes();
+  }
+
+  holdNextRequest(): void {
+    this.#turn.holdNext();
+  }
+
+  /** Throttles the connection for `ms` milliseconds (see `ResponseTurn.pause`). */
+  pause(ms: number): void {
+    this.#turn.pause(ms);
+  }
+
+  waitEnded(): void {
+    this.workedSinceMs = this.#stats.now();
+  }
+
+  onResponseSent(callback: () => void): void {
+    this.#turn.onSent(callback);
+  }
+}

@@ -1,0 +1,248 @@
+/** Runs a decoded request: authorizes it, calls the handler and encodes the response. */
+import { type Codec, codec } from '../../../protocol/codec.ts';
+import { toKafkaError } from '../../../protocol/errors.ts';
+import { encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
+import type { Message, VersionRange } from '../../../protocol/schema/table.ts';
+import { TooManyElements } from '../../../protocol/wire/decode-error.ts';
+import type { MessagePart } from '../../../protocol/wire/message-part.ts';
+import type { Reader } from '../../../protocol/wire/reader.ts';
+import { Writer } from '../../../protocol/wire/writer.ts';
+import { type Slices, TURN_MS } from '../../common/async/scheduler.ts';
+import { isPromise } from '../../common/async/sync-promise.ts';
+import type { FrameHandler, FrameResponse } from '../../common/net/connection.ts';
+import { isOnlyForNodes, rejection } from '../handlers/access/access.ts';
+import type { ServingContext } from '../handlers/context.ts';
+import { CloseConnection, type Handler } from '../handlers/handler.ts';
+import type { RequestContext } from '../handlers/request-context.ts';
+import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS } from './large-requests.ts';
+import type { ApiStats, RequestStats } from './request-stats.ts';
+
+export type Request = Parameters<Handler['handle']>[0];
+
+/** The initial buffer size for an API's first response. The buffer grows as needed. */
+const FIRST_RESPONSE_BYTES = 128;
+/**
+ * An upper limit on the initial size of a response buffer. Below this limit, the buffer starts at the size of the API's
+ * previous response.
+ */
+const MAX_RESPONSE_BYTES = 1024;
+
+/** One API on a listener: its handler, supported versions, codecs and statistics. */
+export class Served<Context extends ServingContext> {
+  readonly handler: Handler<Message, Message, Context>;
+  readonly versions: VersionRange;
+  readonly stats: ApiStats;
+  /**
+   * The request and response codecs, indexed by API version. They are cached here because an array lookup is faster
+   * than calling `codec`.
+   */
+  readonly #requests: (Codec | undefined)[] = [];
+  readonly #responses: (Codec | undefined)[] = [];
+  #responseBytes = FIRST_RESPONSE_BYTES;
+
+  constructor(handler: Handler<Message, Message, Context>, versions: VersionRange, stats: ApiStats) {
+    this.handler = handler;
+    this.versions = versions;
+    this.stats = stats;
+  }
+
+  /** Decodes the request, or returns undefined if it has too many elements to decode synchronously. */
+  decode(version: number, body: Reader): Request | undefined {
+    body.elementsLeft = SMALL_REQUEST_ELEMENTS;
+    try {
+      return codecOf(this.handler.request, version, this.#requests).decode(body);
+    } catch (error) {
+      if (error instanceof TooManyElements) return undefined;
+      throw error;
+    }
+  }
+
+  decodeInSlices(version: number, body: Reader, slices: Slices): Promise<Request> {
+    return slices.run(codecOf(this.handler.request, version, this.#requests).decodeInSteps(body));
+  }
+
+  /** Encodes the response, or returns undefined if it has too many elements to encode synchronously. */
+  encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
+    const { response } = this.handler;
+    const writer = new Writer(this.#responseBytes);
+    writer.elementsLeft = SMALL_RESPONSE_ELEMENTS;
+    encodeResponseHeader(response, version, correlationId, writer);
+    try {
+      codecOf(response, version, this.#responses).encode(value, writer);
+    } catch (error) {
+      if (error instanceof TooManyElements) return undefined;
+      throw error;
+    }
+    const parts = writer.parts();
+    this.#responseBytes = Math.min(parts[0]!.length, MAX_RESPONSE_BYTES);
+    return parts;
+  }
+
+  async encodeInSlices(value: object, version: number, correlationId: number, slices: Slices): Promise<MessagePart[]> {
+    const { response } = this.handler;
+    const writer = new Writer();
+    encodeResponseHeader(response, version, correlationId, writer);
+    await slices.run(codecOf(response, version, this.#responses).encodeInSteps(value, writer));
+    return writer.parts();
+  }
+}
+
+function codecOf(message: Message, version: number, known: (Codec | undefined)[]): Codec {
+  const found = known[version] ?? codec(message, version);
+  known[version] = found;
+  return found;
+}
+
+export class RunningRequest<Context extends ServingContext> {
+  readonly #served: Served<Context>;
+  readonly #header: RequestHeader;
+  readonly #request: Request;
+  readonly #elements: number;
+  readonly #context: RequestContext;
+  readonly #frame: Buffer;
+  readonly #broker: Context;
+  readonly #stats: RequestStats;
+
+  /**
+   * @param elements the number of array elements in the request, or 0 if the request is too small to need time slicing
+   */
+  constructor(
+    served: Served<Context>,
+    header: RequestHeader,
+    request: Request,
+    elements: number,
+    context: RequestContext,
+    frame: Buffer,
+    broker: Context,
+    stats: RequestStats,
+  ) {
+    this.#served = served;
+    this.#header = header;
+    this.#request = request;
+    this.#elements = elements;
+    this.#context = context;
+    this.#frame = frame;
+    this.#broker = broker;
+    this.#stats = stats;
+  }
+
+  /** Runs the request. If this method throws or rejects, the connection is closed. */
+  serve(): ReturnType<FrameHandler> {
+    try {
+      const response = this.handle();
+      if (!isPromise(response)) return this.encode(response);
+      return response.then(
+        (value) => this.#handled(value),
+        (failure) => this.failed(failure),
+      );
+    } catch (failure) {
+      return this.failed(failure);
+    }
+  }
+
+  /** Calls the handler. Throws if the authorizer denies the request. */
+  handle(): ReturnType<Handler['handle']> {
+    const { quota } = this.#context;
+    if (quota === null) return this.#handle();
+    quota.resume();
+    try {
+      return this.#handle();
+    } finally {
+      quota.suspend();
+    }
+  }
+
+  #handle(): ReturnType<Handler['handle']> {
+    const { handler } = this.#served;
+    if (handler.isAdministrative) this.#context.decisions = [];
+    if (this.#broker.authorizer !== null) {
+      const refused = rejection(handler.access, this.#request, this.#context, this.#broker);
+      if (refused !== undefined) throw refused;
+    }
+    if (this.#context.quota !== null && isOnlyForNodes(handler.access)) this.#context.quota.exempt();
+    handler.check?.(this.#context);
+    if (this.#elements === 0) return handler.handle(this.#request, this.#context, this.#broker);
+    return handleLarge(handler, this.#request, this.#elements, this.#slices(), this.#context, this.#broker);
+  }
+
+  /** Releases the request's buffer, if the handler no longer needs it, and encodes the response. */
+  #handled(value: object | null): FrameResponse | Promise<FrameResponse> {
+    if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
+    return this.encode(value);
+  }
+
+  /** Encodes the response, asynchronously if it has thousands of elements. */
+  encode(value: object | null): FrameResponse | Promise<FrameResponse> {
+    const { startedMs, workedSinceMs } = this.#context;
+    // `nowMs` is NaN if request timing is disabled, and `startedMs` is NaN if it was disabled when the request started.
+    const nowMs = this.#stats.now();
+    if (nowMs >= startedMs) this.#served.stats.took(nowMs - startedMs, nowMs - workedSinceMs);
+    const auditing = this.#context.decisions === null ? undefined : this.#audit(value);
+    return auditing === undefined ? this.#finish(value) : auditing.then(() => this.#finish(value));
+  }
+
+  #finish(value: object | null): FrameResponse | Promise<FrameResponse> {
+    if (value === null) return null;
+    const { quota } = this.#context;
+    if (quota === null) return this.#encode(value);
+    quota.resume();
+    // The throttle time is ignored if the response has no such field.
+    const response = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
+    quota.suspend();
+    return response;
+  }
+
+  #encode(value: object): FrameResponse | Promise<FrameResponse> {
+    const { apiVersion, correlationId } = this.#header;
+    return (
+      this.#served.encode(value, apiVersion, correlationId) ??
+      this.#served.encodeInSlices(value, apiVersion, correlationId, this.#slices())
+    );
+  }
+
+  /** Audits the request, asynchronously if it or its response is large. */
+  #audit(response: object | null): Promise<void> | undefined {
+    const { handler } = this.#served;
+    // Write only one audit entry for each metadata change. Normally the controller writes it, but if the broker handles
+    // part of the request itself, the broker writes it instead.
+    const isElsewhere =
+      this.#broker.listenerType === 'broker'
+        ? handler.forwarding === 'always'
+        : handler.forwarding === 'byHandler' && this.#context.isForwarded;
+    const isChange = handler.isAdministrative === true && !isElsewhere && Object(this.#request).validateOnly !== true;
+    const steps = this.#broker.audit?.responded(handler, this.#request, this.#context, response, isChange);
+    return steps === undefined || steps.next().done ? undefined : this.#slices().run(steps);
+  }
+
+  #slices(): Slices {
+    return this.#broker.scheduler.slices(() => {
+      this.#stats.began(this.#served.stats, this.#context);
+      this.#context.quota?.worked(TURN_MS);
+    });
+  }
+
+  /** Builds the error response for a request that failed as a whole. Rethrows errors that close the connection. */
+  failed(failure: unknown): FrameResponse | Promise<FrameResponse> {
+    let response: object | null;
+    try {
+      response = this.#responseTo(failure);
+    } catch (closing) {
+      if (this.#context.decisions !== null) void this.#audit(null);
+      throw closing;
+    }
+    return this.encode(response);
+  }
+
+  /** Builds the error response, or throws if the connection must be closed instead. */
+  #responseTo(failure: unknown): object | null {
+    if (failure instanceof CloseConnection) throw failure;
+    const { handler, stats } = this.#served;
+    const error = toKafkaError(failure);
+    stats.failed(error.error);
+    if (error.error === 'UNKNOWN_SERVER_ERROR') {
+      const { name } = handler.request;
+      this.#broker.logger.error({ err: failure, request: name, clientId: this.#header.clientId }, `${name} failed`);
+    }
+    return handler.failed(this.#request, error, this.#context);
+  }
+}

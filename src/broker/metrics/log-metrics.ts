@@ -1,0 +1,109 @@
+import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
+import { logsWithLostRecords } from '../health/data-safety.ts';
+import type { Log } from '../log/log.ts';
+import type { ObservedParts } from './observed-parts.ts';
+
+/** Metrics for this broker's logs. */
+export function logMetrics({
+  logs,
+  expiryClock,
+  scrub,
+  repair,
+}: Pick<ObservedParts, 'logs' | 'expiryClock' | 'scrub' | 'repair'>): MetricFamily[] {
+  const directories = logs.directories();
+  function* each(read: (log: Log) => number): Generator<Sample> {
+    for (const log of logs.all()) {
+      const { topic, partition } = log.topicPartition;
+      yield { labels: { topic, partition }, value: read(log) };
+    }
+  }
+  return [
+    gauge(
+      'kafka_log_log_size',
+      'Size of a partition log in bytes',
+      each(({ sizeInBytes }) => sizeInBytes),
+    ),
+    gauge(
+      'kafka_log_log_numlogsegments',
+      'Number of segments in a partition log',
+      each(({ segmentCount }) => segmentCount),
+    ),
+    gauge(
+      'kafka_log_log_logstartoffset',
+      'The log start offset of a partition',
+      each(({ logStartOffset }) => logStartOffset),
+    ),
+    gauge(
+      'kafka_log_log_logendoffset',
+      'The log end offset of a partition',
+      each(({ logEndOffset }) => logEndOffset),
+    ),
+    gauge(
+      'kafka_log_logmanager_offlinelogdirectorycount',
+      'Log directories whose disk has failed',
+      directories.filter(({ isOffline }) => isOffline).length,
+    ),
+    gauge(
+      'kafka_log_logmanager_logdirectoryoffline',
+      'Whether a log directory is offline',
+      directories.map(({ path, isOffline }) => ({ labels: { logdirectory: path }, value: Number(isOffline) })),
+    ),
+    gauge(
+      'samsa_log_partitions_with_lost_records',
+      'Partitions with .log.lost files: truncated records that may have been acknowledged',
+      logsWithLostRecords({ logs }).length,
+    ),
+    gauge(
+      'samsa_clock_jump_seconds',
+      'Size of a recent forward jump of the system clock. Reported for samsa.clock.jump.grace.ms after the jump, and 0 at other times',
+      (expiryClock.jump?.aheadMs ?? 0) / 1000,
+    ),
+    gauge(
+      'samsa_log_open_files',
+      'Number of open log files. samsa.log.max.open.files limits how many files of older segments stay open',
+      logs.openFiles,
+    ),
+    counter('samsa_log_scrubbed_bytes_total', 'Bytes that the background scrub has verified', scrub.scrubbedBytes),
+    gauge('samsa_log_corrupt_segments', 'Corrupt segments for which no intact copy was found', repair.corruptSegments),
+    counter(
+      'samsa_log_repairs_total',
+      'Corrupt ranges of segments that were restored from another copy',
+      repair.repairs,
+    ),
+  ];
+}
+
+/**
+ * As in Kafka, a transaction counts as late once it has been open for this much longer than the maximum transaction
+ * timeout.
+ */
+const LATE_MS = 5 * 60_000;
+
+/** Metrics for the producers and open transactions in this broker's logs. */
+export async function producerMetrics({
+  replicas,
+  config,
+  clock,
+  slices,
+}: Pick<ObservedParts, 'replicas' | 'config' | 'clock' | 'slices'>): Promise<MetricFamily[]> {
+  const lateBeforeMs = clock.now() - config.transactionMaxTimeoutMs - LATE_MS;
+  const counts = { late: 0, producers: 0 };
+  for (const { isLeader, log } of replicas.all()) {
+    counts.producers += log.producers.size;
+    const oldestMs = log.producers.oldestTransactionTimestamp();
+    if (isLeader && oldestMs !== undefined && oldestMs > 0 && oldestMs < lateBeforeMs) counts.late++;
+    if (slices.isOver) await slices.pause();
+  }
+  return [
+    gauge(
+      'kafka_server_replicamanager_partitionswithlatetransactionscount',
+      'Partitions led by this broker with a transaction that has been open for longer than its coordinator allows',
+      counts.late,
+    ),
+    gauge(
+      'kafka_server_replicamanager_produceridcount',
+      'Producer IDs tracked by the logs on this broker',
+      counts.producers,
+    ),
+  ];
+}

@@ -1,0 +1,106 @@
+/**
+ * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
+ * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
+ * to a request only if that request's turn used enough CPU time to explain the stall.
+ */
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import { afterMicrotasks } from '../../common/platform/microtasks.ts';
+import { cpuTimeMs } from '../../common/platform/process-watch.ts';
+import type { LatestRequest, RequestStats } from '../dispatch/request-stats.ts';
+
+/** Stalls of at least this length are logged as warnings, because clients notice the latency. */
+const LONG_MS = 100;
+const CHECK_INTERVAL_MS = 20;
+
+/** How many times, and for how long in total, requests for one API have blocked the event loop. */
+export interface LoopHolds {
+  count: number;
+  totalMs: number;
+}
+
+type Stats = Pick<RequestStats, 'latest' | 'starts'>;
+
+export class LoopWatch {
+  /**
+   * Event loop stalls, keyed by API name. Stalls that cannot be attributed to a single request are counted under the
+   * empty string.
+   */
+  readonly holds = new Map<string, LoopHolds>();
+  readonly #clock: Clock;
+  readonly #stats: Stats;
+  readonly #logger: Logger;
+  readonly #cpuTimeMs: () => number;
+  readonly #warnings: RepeatedWarnings;
+  /** The start of the current turn; undefined between turns. */
+  #turnStartMs: number | undefined;
+  #startsBeforeTurn = 0;
+  /** The duration of the longest turn since the last check, counting only turns that processed a request. */
+  #longestMs = 0;
+  #longestRequest: LatestRequest | undefined;
+  #timer: Timer;
+
+  constructor(clock: Clock, stats: Stats, logger: Logger, cpuTime: () => number = cpuTimeMs) {
+    this.#clock = clock;
+    this.#stats = stats;
+    this.#logger = logger;
+    this.#cpuTimeMs = cpuTime;
+    this.#warnings = new RepeatedWarnings(clock);
+    this.#timer = this.#checkLater();
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+
+  /** Called when a connection is about to start requests or a long-running task resumes. */
+  turn(nowMs: number): void {
+    if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
+    else this.#endTurn(nowMs);
+    this.#turnStartMs = nowMs;
+    this.#startsBeforeTurn = this.#stats.starts;
+  }
+
+  readonly #onTurnsEnded = (): void => this.#endTurn(this.#clock.monotonic());
+
+  #endTurn(nowMs: number): void {
+    const tookMs = nowMs - (this.#turnStartMs ?? nowMs);
+    this.#turnStartMs = undefined;
+    if (tookMs < LONG_MS || tookMs <= this.#longestMs || this.#stats.starts === this.#startsBeforeTurn) return;
+    this.#longestMs = tookMs;
+    this.#longestRequest = this.#stats.latest;
+  }
+
+  #checkLater(): Timer {
+    const dueMs = this.#clock.monotonic() + CHECK_INTERVAL_MS;
+    const cpuBeforeMs = this.#cpuTimeMs();
+    return this.#clock.after(CHECK_INTERVAL_MS, () => {
+      const lateMs = this.#clock.monotonic() - dueMs;
+      if (lateMs >= LONG_MS) this.#report(Math.round(lateMs), Math.round(this.#cpuTimeMs() - cpuBeforeMs));
+      this.#longestMs = 0;
+      this.#longestRequest = undefined;
+      this.#timer = this.#checkLater();
+    });
+  }
+
+  #report(heldMs: number, cpuMs: number): void {
+    // The process may not have been running on a CPU for part of the stall. To avoid wrongly blaming a request, assume
+    // that all of that time fell within the longest turn.
+    const offCpuMs = Math.max(0, heldMs - cpuMs);
+    const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
+    const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };
+    this.holds.set(by?.api ?? '', holds);
+    holds.count++;
+    holds.totalMs += heldMs;
+    const isOffCpu = cpuMs < heldMs / 2;
+    let cause = `the process used ${cpuMs} ms of CPU time, not attributable to a single request`;
+    if (isOffCpu)
+      cause = `the process used only ${cpuMs} ms of CPU time; check the machine's load, CPU limits, swap and disks`;
+    if (by !== undefined) cause = `${by.api} from client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
+    this.#warnings.warn(by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`, (leftOut) => {
+      const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;
+      this.#logger.warn({ ...by, heldMs, cpuMs, leftOut }, message);
+    });
+  }
+}

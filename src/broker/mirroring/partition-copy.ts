@@ -1,0 +1,210 @@
+/**
+ * Copies one source partition into the mirror partition that this broker leads. The copy position is simply the log end
+ * offset, so a new leader resumes without any stored state.
+ */
+
+import { mirrorAppends } from '../../../protocol/mirror.ts';
+import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { abortMarkers, adoptBatch } from '../log/appends/mirror-batches.ts';
+import type { BrokerPorts } from '../ports.ts';
+import type { Partition } from '../replication/partition.ts';
+
+export interface SourceLeader {
+  readonly id: number;
+  readonly epoch: number;
+}
+
+/** The data for one partition in a Fetch response from the source cluster. */
+export interface Fetched {
+  readonly records: Buffer | null;
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+}
+
+export class PartitionCopy {
+  readonly partition: Partition;
+  /** The local leader epoch. A new epoch needs a new instance, since the log may have been truncated in between. */
+  readonly leaderEpoch: number;
+  readonly sourceTopicId: string;
+  /** Whether a fetch for this partition is in flight. */
+  isBusy = false;
+  /** The reason why mirroring of this partition is stalled, or null if it is not stalled. */
+  problem: string | null = null;
+  /**
+   * The reason why mirroring has failed permanently. This is set once the source's log is known to have diverged from
+   * the local copy, after which nothing more is appended.
+   */
+  failure: string | null = null;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #buffers: BrokerPorts['buffers'];
+  #leader: SourceLeader | undefined;
+  #sourceStartOffset = 0;
+  #sourceEndOffset: number | undefined;
+  /** Whether the source's current leader is known to have the last batch that was copied. */
+  #isVerified = false;
+  #doubtSinceMs: number | undefined;
+  #missingSinceMs: number | undefined;
+
+  constructor(partition: Partition, sourceTopicId: string, { clock, loggers, buffers }: BrokerPorts) {
+    this.partition = partition;
+    this.leaderEpoch = partition.leaderEpoch;
+    this.sourceTopicId = sourceTopicId;
+    this.#clock = clock;
+    this.#logger = loggers.named('samsa.replication');
+    this.#buffers = buffers;
+  }
+
+  /** The partition's leader in the source; undefined until it has been looked up. */
+  get leader(): SourceLeader | undefined {
+    return this.#leader;
+  }
+
+  get isCurrent(): boolean {
+    return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
+  }
+
+  /**
+   * The number of offsets by which the local log is behind the source. Null while the source's end offset is unknown or
+   * out of date.
+   */
+  get lag(): number | null {
+    if (this.#sourceEndOffset === undefined || this.problem !== null) return null;
+    return Math.max(0, this.#sourceEndOffset - Math.max(this.partition.log.highWatermark, this.#sourceStartOffset));
+  }
+
+  /**
+   * The offset to fetch from next. Until the source's log has been verified, the fetch includes the last batch that was
+   * already copied, so that the two can be compared.
+   */
+  get fetchOffset(): number {
+    const { logEndOffset } = this.partition.log;
+    return Math.max(this.#sourceStartOffset, this.#isVerified ? logEndOffset : logEndOffset - 1);
+  }
+
+  follow(leader: SourceLeader): void {
+    this.#leader = leader;
+    this.#missingSinceMs = undefined;
+  }
+
+  /**
+   * Records a problem and clears the cached source leader, because after any error there may be a new leader with a
+   * different log.
+   */
+  interrupt(problem: string): void {
+    this.problem = problem;
+    this.#leader = undefined;
+    this.#isVerified = false;
+    this.#sourceStartOffset = 0;
+  }
+
+  /**
+   * Handles an apparent mismatch between the source's log and the local copy. Works like `interrupt`, but if the
+   * mismatch persists, mirroring of the partition fails permanently.
+   */
+  doubt(reason: string): void {
+    const nowMs = this.#clock.monotonic();
+    this.#doubtSinceMs ??= nowMs;
+    this.interrupt(reason);
+    if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
+  }
+
+  /**
+   * Handles a topic that is missing from the source. Works like `interrupt`, but considers the partition fully copied
+   * once the topic has been missing for long enough.
+   */
+  missing(reason: string): void {
+    const nowMs = this.#clock.monotonic();
+    this.#missingSinceMs ??= nowMs;
+    this.interrupt(reason);
+    if (nowMs - this.#missingSinceMs < DOUBT_MS) return;
+    this.problem = null;
+    this.#sourceEndOffset = 0;
+  }
+
+  /** Handles a fetch offset that the source has rejected, given the source's log start offset. */
+  outOfRange(fetchOffset: number, sourceStartOffset: number): void {
+    if (fetchOffset < sourceStartOffset) this.#sourceStartOffset = sourceStartOffset;
+    else this.doubt(this.#truncated(`it ends before offset ${fetchOffset}`));
+  }
+
+  /** Appends the batches of a Fetch response. Resolves when they are written, which is before they are committed. */
+  async take(fetchOffset: number, { records, highWatermark, logStartOffset }: Fetched): Promise<void> {
+    const { partition } = this;
+    const endOffset = partition.log.logEndOffset;
+    if (highWatermark < endOffset) return this.doubt(this.#truncated(`it ends at offset ${highWatermark}`));
+    const batches = [...verifiedBatches(records ?? Buffer.alloc(0), `${partition.name} of the source`, fetchOffset)];
+    if (batches[0] !== undefined && batches[0].baseOffset < endOffset) {
+      if (!(await this.#isLastBatch(batches.shift()!, endOffset))) {
+        this.failure = this.#truncated(`it has other records at offset ${endOffset - 1}`);
+        return;
+      }
+      this.#isVerified = true;
+    }
+    // If the source has compacted or deleted the last batch, there is nothing to compare.
+    this.#isVerified ||= batches.length > 0 || fetchOffset >= endOffset;
+    this.#doubtSinceMs = undefined;
+    const isEmpty = fetchOffset === highWatermark;
+    const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
+    const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
+    for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
+      await this.append(append.records);
+    }
+    const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
+    if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
+    this.#sourceEndOffset = highWatermark;
+    this.problem = null;
+  }
+
+  async append(records: Buffer): Promise<void> {
+    if (!this.isCurrent) return;
+    await new Promise((appended, refused) =>
+      this.partition.startMirrorOperation('append', records, { appended, refused }),
+    );
+  }
+
+  /**
+   * Handles offsets that the source deleted before they could be copied. The deleted range may have contained the
+   * markers of transactions that are still open in the local log. Those transactions would block `read_committed`
+   * consumers forever, so abort markers are written for them at offsets within the range.
+   */
+  #skipDeleted(from: number, to: number): BatchView[] {
+    if (from >= to || from === 0) return [];
+    const { name, log } = this.partition;
+    this.#logger.warn(
+      { partition: name },
+      `the source deleted offsets ${from} to ${to - 1} of ${name} before they were mirrored`,
+    );
+    return allBatches(
+      Buffer.concat(abortMarkers(log.producers.entries(), from, this.#clock.now()).slice(0, to - from)),
+    );
+  }
+
+  /**
+   * Whether a batch from the source is the same as the last batch in the local log. The comparison allows for
+   * compaction, which may have removed records from either copy.
+   */
+  async #isLastBatch(theirs: BatchView, endOffset: number): Promise<boolean> {
+    if (theirs.nextOffset !== endOffset) return false;
+    const { log } = this.partition;
+    if (log.logStartOffset === endOffset || theirs.magic < 2) return true;
+    const { records } = await log.read(endOffset - 1, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+    const [ours] = allBatches(Buffer.concat(records));
+    for (const buffer of records) this.#buffers.release(buffer);
+    if (ours === undefined) return true;
+    adoptBatch(theirs, ours.partitionLeaderEpoch);
+    const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
+    if (fields.some((field) => ours[field] !== theirs[field])) return false;
+    const isCompacted = ours.count !== theirs.count || ours.deleteHorizonMs !== theirs.deleteHorizonMs;
+    return ours.checksum === theirs.checksum || (isCompacted && log.mayHaveGaps);
+  }
+
+  #truncated(how: string): string {
+    const { name, log } = this.partition;
+    return `the source has truncated ${name}: ${how}, but offsets up to ${log.logEndOffset - 1} were mirrored`;
+  }
+}

@@ -1,0 +1,191 @@
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Coordinators } from '../coordinator/coordinators.ts';
+import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
+import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import type { AuditLog } from '../dispatch/audit-log.ts';
+import type {
+  BrokerContext,
+  ControllerContext,
+  LiveBroker,
+  SharePositions,
+  SupportedFeature,
+  TopicCreation,
+} from '../handlers/context.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
+import { supportedFeatures } from '../metadata/features.ts';
+import { emptyImage, type MetadataImage } from '../metadata/image/image.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { ClientMetrics } from '../metrics/client-metrics.ts';
+import { ClientTopics } from '../peers/client-topics.ts';
+import type { ControllerChannel } from '../peers/controller-channel.ts';
+import type { ProducerIds } from '../peers/producer-ids.ts';
+import type { QuorumDescription } from '../raft/messages.ts';
+import type { FetchMemory } from '../replication/fetch-memory.ts';
+import type { FetchSessionCache } from '../replication/fetch-session.ts';
+import type { LogDirMoves } from '../replication/log-dir-moves.ts';
+import type { ParkedRequests } from '../replication/parked-requests.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
+import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
+import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
+import type { Authorizer } from '../security/authorizer.ts';
+import type { Quotas } from '../security/quotas/quotas.ts';
+import type { ConfigView } from '../settings/config-view.ts';
+import type { SharePartitions } from '../share/share-partitions.ts';
+
+/** The components common to all node roles. */
+export interface NodeParts {
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly sandbox: Sandbox;
+  readonly network: Network;
+  readonly buffers: BufferPool;
+  readonly view: ConfigView;
+  readonly loggers: LoggerLevels;
+  readonly authorizer: Authorizer | null;
+  readonly quotas: Quotas | null;
+  readonly audit: AuditLog | null;
+  readonly metadata: MetadataNode;
+}
+
+type Dispatching = Pick<ControllerContext, 'servedApis' | 'dispatchForwarded'>;
+
+/** The node components used by the handlers of a controller listener. */
+export function controllerContext(
+  { metadata, view, network, ...parts }: NodeParts,
+  apis: Dispatching,
+): ControllerContext {
+  // Use the latest committed metadata, even if this node's metadata listeners have not applied it yet.
+  const image = () => metadata.committedImage();
+  return {
+    ...parts,
+    ...apis,
+    listenerType: 'controller',
+    logger: parts.loggers.named('samsa.request'),
+    warnings: new RepeatedWarnings(parts.clock),
+    controller: metadata.controller,
+    quorum: metadata.quorum,
+    image,
+    clientMetrics: { isConfigured: false },
+    // Nothing to check here, because each broker validates its own listener configs.
+    checkListenerConfigs: () => Promise.resolve(),
+    isKnownHost: (host) =>
+      network.lookup(host).then(
+        () => true,
+        () => false,
+      ),
+    supportedFeatures: featuresFor,
+    liveBrokers: (listenerName) => liveBrokers(image(), listenerName),
+    configRules: view.controllerConfig,
+    describeConfigs: (resourceType, resourceName) => view.describe(resourceType, resourceName),
+    describeReports: (keys) => view.reports(keys),
+    describeNewTopic: (name, wanted) => view.describeNewTopic(name, wanted),
+  };
+}
+
+/** Before ApiVersions v4, clients cannot decode features whose minimum level is 0 (KAFKA-17492). */
+function featuresFor(apiVersion: number): SupportedFeature[] {
+  return supportedFeatures
+    .filter(({ minSupportedVersion }) => apiVersion >= 4 || minSupportedVersion > 0)
+    .map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
+      name,
+      minVersion: minSupportedVersion,
+      maxVersion: maxSupportedVersion,
+    }));
+}
+
+type NewControllerContext = Pick<
+  ControllerContext,
+  | 'audit'
+  | 'authorizer'
+  | 'buffers'
+  | 'clientMetrics'
+  | 'clock'
+  | 'config'
+  | 'image'
+  | 'listenerType'
+  | 'logger'
+  | 'quotas'
+  | 'scheduler'
+  | 'servedApis'
+  | 'supportedFeatures'
+  | 'warnings'
+> & { readonly quorum: Pick<ControllerContext['quorum'], 'describeQuorum'> };
+
+/** The context for the requests that a new controller handles before it belongs to a cluster. */
+export function newControllerContext(
+  { loggers, ...parts }: Pick<NodeParts, 'config' | 'clock' | 'scheduler' | 'buffers' | 'loggers'>,
+  self: QuorumDescription,
+  { clusterId, servedApis }: { readonly clusterId: string } & Pick<Dispatching, 'servedApis'>,
+): NewControllerContext {
+  const image = emptyImage(clusterId);
+  return {
+    ...parts,
+    servedApis,
+    authorizer: null,
+    quotas: null,
+    audit: null,
+    listenerType: 'controller',
+    logger: loggers.named('samsa.request'),
+    warnings: new RepeatedWarnings(parts.clock),
+    clientMetrics: { isConfigured: false },
+    supportedFeatures: featuresFor,
+    image: () => image,
+    quorum: { describeQuorum: () => self },
+  };
+}
+
+export interface BrokerParts extends NodeParts {
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly moves: LogDirMoves;
+  readonly coordinators: Coordinators;
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly shareStates: ShareCoordinator;
+  readonly sharePositions: SharePositions;
+  readonly messageScheduler: MessageScheduler;
+  readonly schedulerClient: SchedulerClient;
+  readonly transactionalWrites: TransactionalWrites;
+  readonly parked: ParkedRequests;
+  readonly shares: SharePartitions;
+  readonly fetchSessions: FetchSessionCache;
+  readonly fetchMemory: FetchMemory;
+  readonly clientMetrics: ClientMetrics;
+  readonly producerIds: ProducerIds;
+  readonly topics: TopicCreation;
+  readonly checkListenerConfigs: BrokerContext['checkListenerConfigs'];
+  readonly channel: ControllerChannel;
+}
+
+/** The broker components used by the handlers of its listeners. */
+export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatching): BrokerContext {
+  const image = () => parts.metadata.image();
+  return {
+    ...controllerContext(parts, apis),
+    ...parts,
+    listenerType: 'broker',
+    image,
+    liveBrokers: (listenerName) => liveBrokers(image(), listenerName),
+    clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
+    forward: (api, request, context) => channel.forward(api, request, context),
+  };
+}
+
+function liveBrokers({ brokers }: MetadataImage, listenerName: string): LiveBroker[] {
+  const live: LiveBroker[] = [];
+  for (const { id, rack, fenced, endpoints } of brokers.values()) {
+    const endpoint = endpoints.find(({ name }) => name === listenerName);
+    if (!fenced && endpoint !== undefined) live.push({ nodeId: id, host: endpoint.host, port: endpoint.port, rack });
+  }
+  return live;
+}

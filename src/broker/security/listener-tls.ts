@@ -1,0 +1,137 @@
+/**
+ * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and after each config
+ * change. This module is imported only if there are TLS listeners.
+ */
+
+import { X509Certificate } from 'node:crypto';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { ListenerTls } from '../../common/platform/network/tls-front.ts';
+import { subjectName } from '../../common/security/distinguished-name.ts';
+import { listenerTls, principalMapper, warnOfOldCertificates } from '../../common/security/server-tls.ts';
+import { sslConfig } from '../../common/security/ssl-config.ts';
+import type { SslPrincipalMapper } from '../../common/security/ssl-principal-mapper.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { CertificateExpiry } from './certificate-expiry.ts';
+
+interface Listener {
+  readonly name: string;
+  readonly isSasl: boolean;
+  readonly mapper: SslPrincipalMapper;
+  current: ListenerTls;
+}
+
+export class ListenersTls {
+  readonly #listeners: readonly Listener[];
+  readonly #logger: Logger;
+  readonly #expiry: CertificateExpiry;
+  /** Runs reloads one at a time, so that the most recent config change is the one that takes effect. */
+  readonly #reloads = new Mutex();
+
+  private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
+    this.#expiry = expiry;
+    this.#listeners = listeners;
+    this.#logger = logger;
+  }
+
+  /** Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid. */
+  static async load(
+    { listeners, settings }: BrokerConfig,
+    logger: Logger,
+    expiry: CertificateExpiry,
+  ): Promise<ListenersTls> {
+    const loaded: Listener[] = [];
+    for (const { name, securityProtocol } of listeners) {
+      if (!securityProtocol.endsWith('SSL')) continue;
+      const isSasl = securityProtocol === 'SASL_SSL';
+      const ssl = sslConfig(settings, name, isSasl);
+      const current = await listenerTls(name, ssl);
+      warnOfOldCertificates(logger, name, current);
+      expiry.track(name, current.cert);
+      loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
+    }
+    return new ListenersTls(loaded, logger, expiry);
+  }
+
+  get current(): ReadonlyMap<string, ListenerTls> {
+    return new Map(this.#listeners.map(({ name, current }) => [name, current]));
+  }
+
+  /**
+   * Maps a client certificate to a principal name. Throws `NoMatchingRuleError` if no mapping rule matches the
+   * certificate.
+   */
+  principalOf(listener: string, certificate: Buffer): string {
+    return this.#listeners.find(({ name }) => name === listener)!.mapper.principalOf(subjectName(certificate));
+  }
+
+  /**
+   * Checks that the TLS listeners can use `settings`. Rejects with an INVALID_REQUEST `KafkaError` if any of them
+   * cannot.
+   */
+  async validate(settings: Settings): Promise<void> {
+    for (const listener of this.#listeners) {
+      try {
+        await changed(listener, settings);
+      } catch (cause) {
+        if (!(cause instanceof ConfigError)) throw cause;
+        const message = `Validation of dynamic config update of SSLFactory failed: ${cause.message}`;
+        throw new KafkaError('INVALID_REQUEST', message, { cause });
+      }
+    }
+  }
+
+  /**
+   * Reloads the keystores and truststores, and calls `onChange` for each listener that has changed. If a store cannot
+   * be read, its listener stays unchanged.
+   */
+  reload(settings: Settings, onChange: (listener: string, tls: ListenerTls) => void): Promise<void> {
+    return this.#reloads.run(async () => {
+      for (const listener of this.#listeners) {
+        const { name } = listener;
+        try {
+          const tls = await changed(listener, settings);
+          if (JSON.stringify(tls) === JSON.stringify(listener.current)) continue;
+          listener.current = tls;
+          warnOfOldCertificates(this.#logger, name, tls);
+          this.#expiry.track(name, tls.cert);
+          onChange(name, tls);
+          this.#logger.info({ listener: name }, 'reloaded the listener certificates');
+        } catch (err) {
+          this.#logger.error(
+            { listener: name, err },
+            'the new listener certificates are invalid; keeping the previous ones',
+          );
+        }
+      }
+    });
+  }
+}
+
+/** Loads a listener's new TLS configuration. Throws `ConfigError` if it is invalid or cannot be applied at runtime. */
+async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
+  const ssl = sslConfig(settings, name, isSasl);
+  const tls = await listenerTls(name, ssl);
+  if (current.ca === undefined && tls.ca !== undefined) {
+    throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
+  }
+  const [before, after] = [new X509Certificate(current.cert), new X509Certificate(tls.cert)];
+  const [oldName, newName] = [subjectName(before.raw), subjectName(after.raw)];
+  if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
+    throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
+  }
+  const kept = alternativeNames(after);
+  if (!ssl.allowSanChanges && alternativeNames(before).some((each) => !kept.includes(each))) {
+    throw new ConfigError(
+      `Keystore SubjectAltNames do not match: existing={SAN=${before.subjectAltName ?? ''}}, new={SAN=${after.subjectAltName ?? ''}}`,
+    );
+  }
+  return tls;
+}
+
+function alternativeNames({ subjectAltName }: X509Certificate): string[] {
+  return subjectAltName === undefined ? [] : subjectAltName.split(', ');
+}
