@@ -80,9 +80,10 @@ async function runAll() {
     try {
       results.scenarios[name] = await runScenario(name, scenario, how);
       print(name, results.scenarios[name]);
+      console.log(`ok ${name}`);
     } catch (error) {
       // A failure must not prevent the remaining scenarios from running.
-      console.error(`${name} failed: ${error.stack}`);
+      console.log(`not ok ${name}: ${error.stack}`);
       process.exitCode = 1;
     }
     results.minutes = (performance.now() - startedAt) / 60_000;

@@ -1,6 +1,6 @@
 /**
  * `npm run test:compat`: runs unmodified third-party clients against the built broker. Then each client writes every
- * codec, and every other client reads it. Ends with `N passed, N failed`.
+ * codec, and every other client reads it. Without names, it runs the gate tier. Ends with `N passed, N failed`.
  *
  *   NAME …                selects suites, as does `--only NAME,NAME`; `list` prints all
  *   --full                runs the full version of suites that CI shortens
@@ -40,7 +40,12 @@ const descriptions = {
   ...Object.fromEntries(clients.map((name) => [name, 'the scenarios for this client'])),
   matrix: 'every codec of every client, read by every client',
   'npm-start': '`npm start` serves requests, and stops when npm is stopped',
-  ...Object.fromEntries(Object.entries({ ...special, ...suites }).map(([name, { does }]) => [name, does])),
+  ...Object.fromEntries(
+    Object.entries({ ...special, ...suites }).map(([name, { does, tier }]) => [
+      name,
+      tier === 'nightly' ? `(nightly) ${does}` : does,
+    ]),
+  ),
 };
 /**
  * The timeout for a suite's shortened CI version: three times the duration of the slowest one. A suite that exceeds it
@@ -83,14 +88,14 @@ await inParallel(
     .filter((name) => isWanted(name) || isWanted('matrix'))
     .map((name) => () => scenario(`${name}: the client installs successfully`, () => install(name))),
 );
-console.log(`# installed after ${seconds()} s`);
+console.log(`# client installation took ${seconds()} s`);
 
 const jobs = [];
 if (options.against === undefined) {
   if (isWanted('npm-start'))
     await scenario('npm start: the broker serves requests, and exits when npm is stopped', startAndStopByNpm);
   for (const [name, suite] of Object.entries(suites)) {
-    if (named.length === 0 ? suite.short === undefined : !named.includes(name)) continue;
+    if (named.length === 0 ? suite.tier !== 'gate' : !named.includes(name)) continue;
     const run = () => runPrograms(name, suite);
     if (suite.isAlone || options.full) await run();
     else jobs.push(run);
@@ -125,14 +130,13 @@ async function runSuite(name, suite) {
 }
 
 /** Runs a suite from `suites.mjs`. */
-async function runPrograms(name, { programs, short, args: full = '' }) {
-  const isShort = short !== undefined && !options.full;
+async function runPrograms(name, { tier, programs, short = '', args: full = '' }) {
+  const isShort = tier === 'gate' && !options.full;
   const { environment, args } = parsed(isShort ? short : full);
   const how = {
     env: { ...environment, ...clientEnvironment },
     limitMs: isShort ? shortLimitMs : 0,
     isVerbose: !isShort,
-    mayBeSilent: true,
   };
   for (const program of programs)
     await runClient(name, [process.execPath, folder(program)], [...args, ...passedOn], how);
@@ -202,12 +206,11 @@ async function withBroker(name, work, how = {}) {
 }
 
 /**
- * Runs a client program and counts its `ok …` and `not ok …` lines. If the program prints no such line, a nonzero exit
- * code counts as a failure, and exit code 0 counts as a pass only if `mayBeSilent` is set. Any other output is printed
- * when the program fails, or immediately if `isVerbose` is set.
+ * Runs a client program and counts its `ok …` and `not ok …` lines. A program that prints no such line fails, whatever
+ * its exit code. Any other output is printed when the program fails, or immediately if `isVerbose` is set.
  */
 function runClient(name, [command, ...first], args, how = {}) {
-  const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false, mayBeSilent = false } = how;
+  const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false } = how;
   return new Promise((resolve) => {
     const child = spawn(command, [...first, ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
     const errors = [];
@@ -231,9 +234,7 @@ function runClient(name, [command, ...first], args, how = {}) {
     child.on('error', (error) => errors.push(Buffer.from(String(error))));
     child.on('close', (code, signal) => {
       clearTimeout(timer);
-      if (counted === 0 && code === 0 && mayBeSilent) {
-        count(true, `${name}: no difference, and no failure`);
-      } else if (counted === 0 || (code !== 0 && failedHere === 0)) {
+      if (counted === 0 || (code !== 0 && failedHere === 0)) {
         count(false, `${name}: ended with ${signal ?? `exit code ${code}`} after ${counted} scenarios`);
         failedHere += 1;
       }

@@ -3,382 +3,451 @@
  * core sits idle at the end.
  *
  * - `does`: a one-line description for the suite list
- * - `programs`: run in sequence; each prints `ok …` or `not ok …` per scenario, or is a single scenario itself
- * - `short`: environment variables and arguments for CI. A suite without it is too slow or needs an idle machine, and
- *   runs only when named. `--full` runs the programs with their defaults.
+ * - `tier`: `gate` suites run in `.ci/run`. `nightly` suites are too slow for that or need an idle machine, and run in
+ *   `npm run test:nightly` or when named.
+ * - `programs`: run in sequence; each prints `ok …` or `not ok …` per scenario, and fails if it prints neither
+ * - `short`: environment variables and arguments that shorten a gate suite. The nightly tier and `--full` run it
+ *   without them.
  * - `args`: environment variables and arguments for the full run
+ * - `needs`: an environment variable that points to a program that no package registry has. The nightly tier reports the
+ *   suite as skipped if it is not set.
  * - `isAlone`: the suite takes measurements, so no other suite runs concurrently
  */
 export const suites = {
   'console-speed': {
     does: 'console load time with 1,000,000 records in a topic',
+    tier: 'gate',
     programs: ['console/speed.mjs'],
     short: 'SLACK=2',
     isAlone: true,
   },
   kills: {
     does: 'nodes of a cluster are killed under load; nothing is lost, and replicas are byte-identical',
+    tier: 'gate',
     programs: ['cluster/kills.mjs'],
     short: '--kills 12 --round 12',
   },
   balance: {
     does: '`samsa cluster balance`, `replace` and `remove` under load, on Samsa and on Apache Kafka',
+    tier: 'gate',
     programs: ['cluster/balance.mjs'],
     short: '--kinds samsa --short',
   },
   'cluster-clients': {
     does: 'clients in four languages keep working while nodes fail',
+    tier: 'gate',
     programs: ['cluster/clients.mjs'],
     short: '--failures 2',
   },
   mixed: {
     does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster is upgraded to a new release',
+    tier: 'gate',
     programs: ['cluster/mixed.mjs'],
     short: '--only brokers,upgrade --short',
   },
   groups: {
     does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
+    tier: 'gate',
     programs: ['groups/groups.mjs'],
     short: '--only mixed --short',
   },
   faults: {
     does: 'Java and librdkafka clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
+    tier: 'gate',
     programs: ['faults/faults.mjs'],
     short: '--short',
   },
   artefacts: {
     does: 'release artefacts: the package with npx, the single files, the Python wheel, the image and the Helm chart; needs root',
+    tier: 'gate',
     programs: ['artefacts/artefacts.mjs'],
     short: '--short',
   },
   embedded: {
     does: 'the published package, installed in a separate project',
+    tier: 'gate',
     programs: ['embedded/embedded.mjs'],
-    short: '',
   },
   runtimes: {
     does: 'the library and the commands on Bun and Deno; `-- NAME` runs one',
+    tier: 'gate',
     programs: ['runtimes/runtimes.mjs'],
-    short: '',
   },
   'data-directory': {
     does: 'Samsa opens Apache Kafka data directories, and vice versa',
+    tier: 'gate',
     programs: ['data-directory/data-directory.mjs'],
     short: 'ONLY=golden,there-and-back,unfinished,streams',
   },
   'tiered-handover': {
     does: 'Samsa and Apache Kafka read what the other has moved to remote storage',
+    tier: 'gate',
     programs: ['tiered-storage/handover.mjs'],
     short: '--turns samsa,kafka,samsa',
   },
   'tiered-s3': {
     does: '20 GB go through a topic with 1 GB of local retention to SeaweedFS, and are read while a producer writes; `-- --megabytes N`',
+    tier: 'gate',
     programs: ['tiered-storage/s3.mjs'],
     short: '--megabytes 40 --short',
   },
   transactions: {
     does: 'transactional producers of every client',
+    tier: 'gate',
     programs: ['transactions/clients.mjs'],
-    short: '',
   },
   streams: {
     does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',
+    tier: 'gate',
     programs: ['transactions/streams.mjs'],
     short: 'SEEDS=1 CLASSIC_SEEDS=1 KILLS=3 WAITS=0',
   },
   queue: {
     does: 'samsa/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
+    tier: 'gate',
     programs: ['queue/worker.mjs', 'queue/docs.mjs'],
-    short: '',
   },
   'queue-kills': {
     does: 'workers and brokers are killed; every record is accepted, held by one worker at a time, and never redelivered once confirmed',
+    tier: 'gate',
     programs: ['queue/kills.mjs'],
     short: '--seconds 10 --workers 4',
   },
   tools: {
     does: "Apache Kafka's command line tools; `-- --record` records their output with Apache Kafka",
+    tier: 'gate',
     programs: ['tools/tools.mjs'],
-    short: '',
   },
   'share-clients': {
     does: 'share consumers of Java, librdkafka and franz-go behave the same with Samsa and with Apache Kafka',
+    tier: 'gate',
     programs: ['share-groups/clients.mjs'],
     short: '--brokers samsa',
   },
   machines: {
     does: 'machines join through one address and are rebalanced under load, then one is lost; the full run needs root',
+    tier: 'gate',
     programs: ['cluster/machines.mjs'],
     short: '--short',
   },
   'log-dirs': {
     does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
+    tier: 'gate',
     programs: ['log-dirs/log-dirs.mjs'],
-    short: '',
   },
   http: {
     does: 'the curl examples in the docs, and an HTTP load test; `-- --limits` checks its speed',
+    tier: 'gate',
     programs: ['http/http.mjs'],
     short: 'LOAD_SECONDS=2',
   },
   cli: {
     does: "Samsa's own commands, against Samsa and Apache Kafka",
+    tier: 'gate',
     programs: ['cli/cli.mjs'],
-    short: '',
   },
   console: {
     does: 'every page of the console in Chromium',
+    tier: 'gate',
     programs: ['console/console.mjs', 'console/cluster.mjs'],
-    short: '',
   },
   operations: {
     does: "samsa's commands for reassignments, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
+    tier: 'gate',
     programs: ['cluster/operations.mjs'],
     short: '--brokers samsa',
   },
   'first-steps': {
     does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
+    tier: 'gate',
     programs: ['first-steps.mjs'],
-    short: '',
   },
   admin: {
     does: "generated Java Admin client calls, results compared with Apache Kafka's",
+    tier: 'gate',
     programs: ['admin/differential.mjs'],
     short: 'SEED=1 CALLS=80',
   },
   differential: {
     does: 'raw requests of six kinds, responses compared with those of Apache Kafka',
+    tier: 'gate',
     programs: ['differential/differential.mjs'],
     short: 'transactions',
   },
   connect: {
     does: 'Kafka Connect, while workers and the broker are killed',
+    tier: 'gate',
     programs: ['connect/connect.mjs'],
-    short: '',
   },
   browser: {
     does: 'server-sent events, WebSockets and authentication in Chromium',
+    tier: 'gate',
     // These programs run one after the other, because both install the same packages.
     programs: ['http/browser.mjs', 'http/login.mjs'],
-    short: '',
   },
   mirror: {
     does: 'Kafka Streams and consumers move from Apache Kafka to three Samsa nodes with a mirror, while brokers are killed',
+    tier: 'nightly',
     programs: ['mirror/mirror.mjs'],
   },
   backup: {
     does: 'Samsa and Apache Kafka are backed up under load, deleted, and restored to the end and to times in the middle',
+    tier: 'nightly',
     programs: ['backup/backup.mjs'],
   },
   jvm: {
     does: 'the JUnit extension: its API, the download, and killed JVMs',
+    tier: 'gate',
     programs: ['jvm/jvm.mjs'],
-    short: '',
   },
   'jvm-spring': {
     does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`, `-- WORD` chooses scenarios',
+    tier: 'nightly',
     programs: ['jvm/spring.mjs'],
     isAlone: true,
   },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
+    tier: 'gate',
     programs: ['mirror-maker/mirror-maker.mjs'],
     short: 'KILLS=0',
   },
   compaction: {
     does: 'logs compacted by Samsa and by Apache Kafka are byte-identical',
+    tier: 'gate',
     programs: ['compaction/differential.mjs'],
     short: 'SEED=1 SEEDS=12',
   },
   crash: {
     does: 'a broker is killed under load, and loses no record and no commit',
+    tier: 'gate',
     programs: ['crash/crash.mjs'],
     short: 'RUNS=10 SEED=1 HISTORIES=0',
   },
   sasl: {
     does: 'every SASL mechanism, raw and with each client',
+    tier: 'gate',
     programs: ['sasl/sasl.mjs'],
-    short: '',
   },
   acls: {
     does: 'authorization of every API under every ACL matches Apache Kafka; `-- --record` records its responses',
+    tier: 'gate',
     programs: ['acls/acls.mjs'],
     short: '--recorded',
   },
   'rest-proxy': {
     does: "Confluent's REST Proxy client",
+    tier: 'gate',
     programs: ['rest-proxy/rest-proxy.mjs'],
-    short: '',
   },
   'dump-log': {
     does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
+    tier: 'gate',
     programs: ['dump-log/differential.mjs'],
     short: 'DAMAGES=200 SEED=1',
   },
   bench: {
     does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
+    tier: 'gate',
     programs: ['../bench/bench.mjs'],
     short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
   },
   durability: {
     does: 'a broker is stopped and killed under load; librdkafka finds each record once',
+    tier: 'gate',
     programs: ['durability/durability.mjs'],
     short: 'RECORDS=60000 KILLS=1',
   },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
+    tier: 'gate',
     programs: ['http/many.mjs'],
     short: 'RECORDS=36',
   },
   openapi: {
     does: 'HTTP requests generated from the OpenAPI document',
+    tier: 'gate',
     programs: ['http/fuzz.mjs'],
     short: 'EXAMPLES=10 SEED=1',
   },
   'faults-single': {
     does: 'the fault suite on one node, without power cuts and bit rot',
+    tier: 'nightly',
     programs: ['faults/faults.mjs'],
     args: '--nodes 1',
   },
   'faults-durable': {
     does: 'the fault suite with 100 power cuts of one durable node',
+    tier: 'nightly',
     programs: ['faults/faults.mjs'],
     args: '--nodes 1 --durable --faults power-cut --steps 100',
   },
   'faults-durable-cluster': {
     does: 'the fault suite on three durable nodes, which may all lose power at once',
+    tier: 'nightly',
     programs: ['faults/faults.mjs'],
     args: '--durable',
   },
   'faults-loss': {
     does: 'the fault suite detects the records that a node loses in power cuts if it is not durable',
+    tier: 'nightly',
     programs: ['faults/faults.mjs'],
     args: '--nodes 1 --faults power-cut --steps 2 --expect-loss',
   },
   'faults-kafka': {
     does: 'the fault suite on Apache Kafka, as the control',
+    tier: 'nightly',
     programs: ['faults/faults.mjs'],
     args: '--kind kafka',
   },
   next: {
     does: 'a Next.js app that uses samsa/queue builds with Turbopack and webpack, without configuration, and runs a job',
+    tier: 'nightly',
     programs: ['next/next.mjs'],
   },
   'slow-link': {
     does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
+    tier: 'nightly',
     programs: ['slow-link/slow-link.mjs'],
   },
   'kafka-3': {
     does: 'directories of Apache Kafka 3.3 to 3.9 migrate to Samsa and back; `-- 3.3` chooses releases',
+    tier: 'nightly',
     programs: ['data-directory/kafka-3.mjs'],
   },
   oauth: {
     does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, compared with Apache Kafka',
+    tier: 'nightly',
     programs: ['sasl/oauth.mjs'],
   },
   quotas: {
     does: 'throttle times, and Java client rates under quotas, compared with Apache Kafka; throttling affects no other client',
+    tier: 'nightly',
     programs: ['quotas/quotas.mjs'],
     isAlone: true,
   },
   python: {
     does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times; `artefacts` runs its short form',
+    tier: 'nightly',
     programs: ['python/python.mjs'],
     isAlone: true,
   },
   recipes: {
     does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- PREFIX` selects recipes',
+    tier: 'nightly',
     programs: ['recipes/recipes.mjs'],
   },
   delayed: {
     does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness when cold',
+    tier: 'nightly',
     programs: ['delayed/delayed.mjs'],
   },
   'delayed-kafka': {
     does: 'delayed messages with Java and librdkafka producers, in a mixed cluster, and in a directory that Apache Kafka opens',
+    tier: 'nightly',
     programs: ['delayed/producers.mjs', 'delayed/mixed.mjs', 'delayed/apache-kafka.mjs'],
   },
   churn: {
     does: 'an hour of short-lived topics, groups, transactions, queues and connections; heap and RSS level off; `-- --minutes N`',
+    tier: 'nightly',
     programs: ['churn.mjs'],
   },
   failover: {
     does: 'how long clients wait when a node is killed, stopped or silent',
+    tier: 'nightly',
     programs: ['cluster/failover.mjs'],
   },
   'cluster-tools': {
     does: "Apache Kafka's replica management tools, against a cluster",
+    tier: 'nightly',
     programs: ['cluster/admin-tools.mjs'],
   },
   'cluster-health': {
     does: "`samsa cluster` compared with Apache Kafka's tools, on unhealthy clusters",
+    tier: 'nightly',
     programs: ['cluster/health.mjs'],
   },
   'many-brokers': {
     does: '12 brokers and 1,000 partitions with three replicas',
+    tier: 'nightly',
     programs: ['cluster/many.mjs'],
   },
   'one-machine': {
     does: '`samsa start --brokers 3`, whose nodes are killed',
+    tier: 'nightly',
     programs: ['cluster/one-machine.mjs'],
   },
   'share-kafka-tests': {
     does: "Apache Kafka's own share group tests, unchanged",
+    tier: 'nightly',
     programs: ['share-groups/kafka-tests.mjs'],
   },
   'share-directories': {
     does: 'Samsa resumes share groups from an Apache Kafka data directory, and vice versa',
+    tier: 'nightly',
     programs: ['share-groups/directories.mjs'],
   },
   'share-mixed': {
     does: 'share groups with leaders and coordinators split between Samsa and Apache Kafka',
+    tier: 'nightly',
     programs: ['share-groups/mixed.mjs'],
   },
   schemas: {
     does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro compatibility results match Confluent's",
+    tier: 'gate',
     programs: ['schemas/schemas.mjs'],
     short: 'ONLY=java,python,values,node VALUES=500',
   },
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",
+    tier: 'nightly',
     programs: ['transactions/flink.mjs'],
   },
   karapace: {
     does: 'the schema registry Karapace; set KARAPACE_PYTHON to a Python that has it installed',
+    tier: 'nightly',
     programs: ['karapace/karapace.mjs'],
+    needs: 'KARAPACE_PYTHON',
   },
   'groups-speed': {
     does: 'rebalance time with three Java consumers and with 1,000 members; memory use of 10,000 groups',
+    tier: 'nightly',
     programs: ['groups/settle.mjs', 'groups/scale.mjs'],
     isAlone: true,
   },
   fairness: {
     does: 'heavy requests from one client do not delay others; `-- WORD` chooses cases',
+    tier: 'nightly',
     programs: ['fairness/fairness.mjs'],
     isAlone: true,
   },
   'hostile-input': {
     does: 'oversized, numerous and expanding values in every API and HTTP route delay no other client; `-- WORD` chooses rows',
+    tier: 'nightly',
     programs: ['hostile-input/hostile-input.mjs'],
     isAlone: true,
   },
   limits: {
     does: 'start time, memory and speed against the documented limits, on a quiet machine',
+    tier: 'nightly',
     programs: ['limits.mjs'],
     isAlone: true,
   },
   partitions: {
     does: 'start time and memory with 10,000 partitions',
+    tier: 'nightly',
     programs: ['partitions.mjs', 'metadata-changes.mjs'],
     isAlone: true,
   },
   'metadata-limits': {
     does: 'metadata changes with 100,000 partitions',
+    tier: 'nightly',
     programs: ['../scripts/metadata-limits.mjs'],
     isAlone: true,
   },
   site: {
     does: 'builds the website, and checks its links, search and accessibility in Chromium',
+    tier: 'nightly',
     programs: ['site/site.mjs'],
   },
 };

@@ -10,23 +10,8 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureInstalled, root } from './bootstrap.mjs';
+import { simulations } from './simulations.mjs';
 
-const simulations = {
-  cluster: 'clients, crashes, power failures and broken links',
-  durable: 'the same with --durable and more power failures; no loss is excused',
-  'power-cuts': 'transactions on one durable broker that keeps losing power',
-  balancing: 'a cluster that balances itself, while brokers join, crash and are lost',
-  tiered: 'the same with tiered topics, and a store that fails',
-  transactions: 'transactions on one broker',
-  mirror: 'a mirror between two clusters that both fail, and its promotion',
-  scheduler: 'delayed messages, cancellations and long retries while brokers fail',
-  queues: 'a share group whose workers and brokers fail',
-  topics: 'topics are created while nodes crash',
-  producers: 'idempotent producers, and partitions with one replica',
-  quorum: 'three controllers with their own files and connections',
-  raft: 'quorums of 3 and 5 voters, Raft layer only',
-  planted: 'clusters and queues with planted bugs, each of which must be found',
-};
 /**
  * The range from which new seeds are picked at random. Seeds below it are used by the tests, and seeds of 2^30 and
  * above are used by simulated disks.
@@ -44,7 +29,7 @@ const { values, positionals } = parseArgs({
 const [kind = 'cluster'] = positionals;
 if (!Object.hasOwn(simulations, kind)) {
   console.log(`There is no simulation ${kind}. The simulations are:`);
-  for (const [name, does] of Object.entries(simulations)) console.log(`  ${name.padEnd(12)}  ${does}`);
+  for (const [name, { does }] of Object.entries(simulations)) console.log(`  ${name.padEnd(12)}  ${does}`);
   process.exit(1);
 }
 ensureInstalled();

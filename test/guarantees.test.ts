@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { suites } from '../compat-tests/suites.mjs';
 
 const root = join(import.meta.dirname, '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -26,8 +27,7 @@ test('each cited test title appears in the cited test file', () => {
 });
 
 test('each cited suite exists', () => {
-  const suites = Array.from(read('compat-tests/suites.mjs').matchAll(/^ {2}'?([\w-]+)'?: \{$/gm), ([, name]) => name);
   const names = cited(/`([^`]+)`/g).flat();
   expect(names).not.toEqual([]);
-  expect(names.filter((name) => !suites.includes(name))).toEqual([]);
+  expect(names.filter((name) => !Object.hasOwn(suites, name!))).toEqual([]);
 });

@@ -38,7 +38,7 @@ try {
   await using({ attempts: 50 }, (jobs) => assert.rejects(jobs.process(() => {}).ready(), /require Samsa/));
   await restartAs('samsa');
   assert.equal(await using({}, (jobs) => jobs.cancel(id)), true);
-  console.log('Apache Kafka opened the directory, rejected the options, and kept the delayed message');
+  console.log('ok Apache Kafka opened the directory, rejected the options, and kept the delayed message');
 } finally {
   await cluster.end();
 }

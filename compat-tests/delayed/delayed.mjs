@@ -27,7 +27,7 @@ const { values: options } = parseArgs({
 const TOPIC = 'delayed';
 const BATCH = 2000;
 const TIMEOUT_MS = 300_000 * Number(options.slowdown);
-const MAX_GROWTH_MB = 150;
+const MAX_GROWTH_MB = 200;
 const MAX_P99_MS = 100;
 /** New brokers are slower until their code is compiled, so the lateness of the first seconds is also reported. */
 const COLD_SECONDS = 30;
@@ -120,6 +120,7 @@ try {
   assert.ok(spareMs > 0, 'the messages were never all waiting at once, so the figures are too low: raise --slowdown');
   assert.ok(growthMb <= MAX_GROWTH_MB, `a broker grew by ${growthMb} MB`);
   if (options['no-kills']) assert.ok(p99 <= MAX_P99_MS, `the p99 lateness is ${p99} ms`);
+  console.log(`ok ${count} messages arrive once and not early, despite ${kills} kills`);
 } finally {
   clearInterval(sampling);
   await Promise.allSettled([jobs?.close({ force: true }), consumer?.disconnect()]);

@@ -66,7 +66,7 @@ try {
   await reassign('jobs', SAMSA);
   assert.equal(await jobs.cancel(distant.id), true);
   assert.deepEqual([await endOffset(), (await jobs.counts()).delayed], [1, 0]);
-  console.log('a mixed cluster refused new delayed messages, and kept and delivered the stored ones');
+  console.log('ok a mixed cluster refused new delayed messages, and kept and delivered the stored ones');
 } finally {
   await Promise.allSettled([jobs?.close({ force: true }), admin?.disconnect()]);
   await cluster.end();

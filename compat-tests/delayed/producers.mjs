@@ -40,7 +40,7 @@ try {
       assert.equal(headers, '0', `${key} still has its header`);
       if (n % 2 === 0 || n >= COUNT / 2) assert.ok(timestamp - sentMs >= DELAY_MS, `${key} was early`);
     }
-    console.log(`${name}: ${records.length} records arrived once, none early, and none of the aborted transaction`);
+    console.log(`ok ${name}: ${records.length} records arrived once, none early, and none of the aborted transaction`);
   }
 } finally {
   await cluster.end();

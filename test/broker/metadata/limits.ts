@@ -88,7 +88,7 @@ try {
   for (const [what, limit] of Object.entries(LIMITS)) {
     const value = found[what as keyof typeof LIMITS];
     const isMet = value <= limit;
-    console.log(`${isMet ? 'ok  ' : 'MISS'} ${what}: ${value.toFixed(1)} (at most ${limit})`);
+    console.log(`${isMet ? 'ok' : 'not ok'} ${what}: ${value.toFixed(1)} (at most ${limit})`);
     if (!isMet) process.exitCode = 1;
   }
 } finally {

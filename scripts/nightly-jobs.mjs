@@ -1,0 +1,27 @@
+/** The nightly tier: everything that `.ci/run` leaves out (ADR 0148). */
+import { suites } from '../compat-tests/suites.mjs';
+import { simulations } from './simulations.mjs';
+
+/** The jobs by name: `args` is the script and its arguments, and `needs` is as in `compat-tests/suites.mjs`. */
+export const nightlyJobs = new Map([
+  ['long', { args: ['scripts/test.mjs', '--long'] }],
+  ['fuzz', { args: ['scripts/fuzz.mjs'] }],
+  ...Object.entries(simulations).map(([name, { seeds }]) => [
+    `simulation:${name}`,
+    { args: ['scripts/simulation.mjs', name, '--seeds', String(seeds)] },
+  ]),
+  ...Object.entries(suites)
+    .filter(([, { tier, short }]) => tier === 'nightly' || short !== undefined)
+    .map(([name, { needs }]) => [`compat:${name}`, { args: ['compat-tests/run.mjs', name, '--full'], needs }]),
+]);
+
+/**
+ * Returns every COUNTth name, starting with the INDEXth, so that similar jobs are spread over the shards.
+ *
+ * @param shard `INDEX/COUNT`, where the first index is 1
+ */
+export function inShard(names, shard) {
+  const [, index, count] = Array.from(/^(\d+)\/(\d+)$/.exec(shard) ?? [], Number);
+  if (!(index >= 1 && index <= count)) throw new Error(`invalid shard ${shard}: expected INDEX/COUNT, such as 1/4`);
+  return names.filter((_, at) => at % count === index - 1);
+}

@@ -1,0 +1,23 @@
+/**
+ * The simulations of `npm run test:simulation`, which `test/simulation/simulate.ts` implements. They belong to the
+ * nightly tier, which draws new seeds. `npm test` runs a few fixed seeds of each.
+ *
+ * - `does`: a one-line description for the list of simulations
+ * - `seeds`: how many seeds the nightly tier runs
+ */
+export const simulations = {
+  cluster: { does: 'clients, crashes, power failures and broken links', seeds: 5000 },
+  durable: { does: 'the same with --durable and more power failures; no loss is excused', seeds: 1000 },
+  'power-cuts': { does: 'transactions on one durable broker that keeps losing power', seeds: 1000 },
+  balancing: { does: 'a cluster that balances itself, while brokers join, crash and are lost', seeds: 250 },
+  tiered: { does: 'the same with tiered topics, and a store that fails', seeds: 1000 },
+  transactions: { does: 'transactions on one broker', seeds: 1000 },
+  mirror: { does: 'a mirror between two clusters that both fail, and its promotion', seeds: 250 },
+  scheduler: { does: 'delayed messages, cancellations and long retries while brokers fail', seeds: 500 },
+  queues: { does: 'a share group whose workers and brokers fail', seeds: 1000 },
+  topics: { does: 'topics are created while nodes crash', seeds: 1000 },
+  producers: { does: 'idempotent producers, and partitions with one replica', seeds: 1000 },
+  quorum: { does: 'three controllers with their own files and connections', seeds: 1000 },
+  raft: { does: 'quorums of 3 and 5 voters, Raft layer only', seeds: 20000 },
+  planted: { does: 'clusters and queues with planted bugs, each of which must be found', seeds: 250 },
+};

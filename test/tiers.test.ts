@@ -1,0 +1,38 @@
+/** Checks that no suite or simulation is left out of both the gate and the nightly tier (ADR 0148). */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { suites } from '../compat-tests/suites.mjs';
+import { inShard, nightlyJobs } from '../scripts/nightly-jobs.mjs';
+
+const root = join(import.meta.dirname, '..');
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+
+const jobs = [...nightlyJobs.keys()];
+
+test('every compatibility suite has a tier', () => {
+  const withoutTier = Object.entries(suites).filter(([, { tier }]) => tier !== 'gate' && tier !== 'nightly');
+  expect(withoutTier.map(([name]) => name)).toEqual([]);
+});
+
+test('a suite runs at night, unless the gate runs all of it', () => {
+  const onlyInGate = Object.entries(suites).filter(([name]) => !jobs.includes(`compat:${name}`));
+  expect(onlyInGate.filter(([, { tier, short }]) => tier !== 'gate' || short !== undefined)).toEqual([]);
+  expect(nightlyJobs.get('compat:faults')?.args).toEqual(['compat-tests/run.mjs', 'faults', '--full']);
+});
+
+test('every simulation runs at night', () => {
+  const [table = ''] = /^const simulations\b.*?^\};/ms.exec(read('test/simulation/simulate.ts')) ?? [];
+  const implemented = Array.from(table.matchAll(/^ {2}'?([\w-]+)'?[:,]/gm), ([, name]) => `simulation:${name}`);
+  expect(implemented).toContain('simulation:power-cuts');
+  expect(jobs).toEqual(expect.arrayContaining([...implemented, 'simulation:planted']));
+});
+
+test('the shards of the nightly workflow run every job once', () => {
+  const { strategy, steps } = parse(read('.github/workflows/nightly.yaml')).jobs.nightly;
+  expect(steps.at(-1).run).toMatch(/npm run test:nightly -- --shard \S+ matrix.shard \S+ strategy.job-total \S+$/);
+  const shards: number[] = strategy.matrix.shard;
+  const run = shards.flatMap((shard) => inShard(jobs, `${shard}/${shards.length}`));
+  expect(run.sort()).toEqual(jobs.toSorted());
+});
