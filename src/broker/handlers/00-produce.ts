@@ -1,29 +1,33 @@
 /**
  * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13 for librdkafka compatibility (KAFKA-18659).
- * Versions 0–2 fail with UNSUPPORTED_VERSION. Two reserved transactional IDs write to mirror partitions (ADR 0093).
+ * Versions 0–2 fail with UNSUPPORTED_VERSION. Samsa's additions to this API are in `produce-extensions/`.
  */
 
-import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
-import { ErrorCode, type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { type MirrorOperation, mirrorOperationOf } from '../../../protocol/mirror.ts';
-import { BATCH_HEADER_BYTES, BatchView, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
+import { AclOperation } from '../../../protocol/acls.ts';
+import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
-import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import type { Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import { isInternalTopic, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
-import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
+import type { AppendInfo, TransactionRules } from '../log/log.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
-import type { SchedulerResponse } from '../scheduler/records.ts';
-import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
+import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
+import {
+  authorizeExtension,
+  isSentByBroker,
+  ScheduledRecords,
+  startExtension,
+} from './produce-extensions/extensions.ts';
+import type { PartitionWrite, ProduceCall, ProduceRequest } from './produce-extensions/partition-write.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
 import { rejectBatch, type SequenceRange, sequenceRangeOf } from './shared/rejected-batches.ts';
-import { isSchedulerRequest, serveBroker, serveClient, storeScheduled } from './shared/scheduled-produce.ts';
 import {
   checkTransaction,
   isTransactional,
@@ -47,8 +51,6 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client ID that is allowed to write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** Matches the client ID that `BrokerClient` uses, and captures the broker ID. */
-const BROKER_CLIENT_ID = /^broker-(\d+)$/;
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -58,8 +60,7 @@ const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'KAFKA_STORAGE_ERROR',
 ]);
 
-type Request = Decoded<typeof produceRequest>;
-type Topic = Request['topicData'][number];
+type Topic = ProduceRequest['topicData'][number];
 type PartitionResponse = NonNullable<
   NonNullable<Encodable<typeof produceResponse>['responses']>[number]['partitionResponses']
 >[number] & { readonly errorCode: number };
@@ -74,9 +75,9 @@ export const produce = handler({
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
-    const isFromBroker = isBroker(request, context, broker);
-    if (!isFromBroker) context.quota?.produced();
-    if (request.acks === 0 || isFromBroker) context.quota?.exempt();
+    const running = new RunningProduce(request, context, broker);
+    if (!running.isFromBroker) context.quota?.produced();
+    if (request.acks === 0 || running.isFromBroker) context.quota?.exempt();
     if (context.apiVersion < FIRST_SERVED_VERSION) {
       throw new KafkaError(
         'UNSUPPORTED_VERSION',
@@ -86,9 +87,8 @@ export const produce = handler({
     if (request.acks < -1 || request.acks > 1) {
       throw new KafkaError('INVALID_REQUIRED_ACKS', `invalid acks value ${request.acks}: expected -1, 0 or 1`);
     }
-    if (mirrorOperationOf(request.transactionalId) === undefined) checkTransaction(request, context, broker);
-    else if (!mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
-    return new RunningProduce(request, context, broker, isFromBroker).start();
+    if (!authorizeExtension(running)) checkTransaction(request, context, broker);
+    return running.start();
   },
 
   failed(request, error) {
@@ -103,21 +103,9 @@ export const produce = handler({
   },
 });
 
-/**
- * Whether the request comes from another broker that is writing scheduled messages or dead letters. Those messages have
- * already been authorized and counted against a client's quota. Without an authorizer, every client has the
- * ClusterAction permission, so a broker proves its identity with its incarnation ID (see `sendBatch`).
- */
-function isBroker({ transactionalId }: Request, context: RequestContext, broker: BrokerContext): boolean {
-  const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
-  if (id === undefined || context.listenerName !== broker.config.interBrokerListenerName) return false;
-  if (broker.authorizer !== null) return mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);
-  return transactionalId === broker.image().brokers.get(Number(id))?.incarnationId;
-}
-
 /** An in-flight Produce request. It settles when its last append completes. */
-class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | null> {
-  readonly request: Request;
+class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | null> implements ProduceCall {
+  readonly request: ProduceRequest;
   readonly context: RequestContext;
   readonly broker: BrokerContext;
   readonly isFromBroker: boolean;
@@ -137,12 +125,12 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   /** The error that ended the wait for followers (timeout or shutdown). */
   #abortError: KafkaError | undefined;
 
-  constructor(request: Request, context: RequestContext, broker: BrokerContext, isFromBroker: boolean) {
+  constructor(request: ProduceRequest, context: RequestContext, broker: BrokerContext) {
     super();
-    this.isFromBroker = isFromBroker;
     this.request = request;
     this.context = context;
     this.broker = broker;
+    this.isFromBroker = isSentByBroker(this);
   }
 
   /**
@@ -198,18 +186,10 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     }
   }
 
-  failed(): void {
+  failed(closing: CloseConnection | undefined): void {
     this.#hasFailures = true;
+    this.#closing = closing ?? this.#closing;
     this.responded();
-  }
-
-  /**
-   * Closes the connection, so that the producer resends this request and all later ones. An error response is not
-   * enough, because librdkafka considers a batch written once a later batch for the same partition has been
-   * acknowledged.
-   */
-  disconnect(cause: KafkaError): void {
-    this.#closing = new CloseConnection(`scheduled records may not have been stored: ${cause.message}`, { cause });
   }
 
   #failures(): PartitionResponse[] {
@@ -229,11 +209,11 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
 }
 
 /** The part of a Produce request that targets one partition. */
-class PartitionProduce implements AppendListener, UncommittedAppend {
+class PartitionProduce implements PartitionWrite, UncommittedAppend {
   response: PartitionResponse | undefined;
-  readonly #produce: RunningProduce;
+  readonly produce: RunningProduce;
+  readonly index: number;
   readonly #topic: Topic;
-  readonly #index: number;
   #partition: Partition | undefined;
   #reachedLog = false;
   /**
@@ -243,74 +223,62 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   /** The partition leader, which notifies this object when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
-  /** The records scheduled for later delivery, which were removed from the batch before it was appended to the log. */
-  #scheduled: Buffer | undefined;
-  #isScheduling = false;
+  #scheduled: ScheduledRecords | undefined;
 
   constructor(produce: RunningProduce, topic: Topic, index: number) {
-    this.#produce = produce;
+    this.produce = produce;
     this.#topic = topic;
-    this.#index = index;
+    this.index = index;
   }
 
   get client(): string {
-    return poolClientOf(this.#produce.context);
+    return poolClientOf(this.produce.context);
   }
 
   start(records: Buffer | null): void {
-    const { request, context, broker } = this.#produce;
     try {
       const topic = this.#topicName();
       if (topic === undefined) {
         throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
       }
-      if (topic === SCHEDULED_MESSAGES_TOPIC && isSchedulerRequest(records)) {
-        this.#respondWith(serveBroker(this.#index, records, context, broker));
-        return;
-      }
-      if (!this.#produce.isFromBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
-      this.#partition = broker.replicas.get({ topic, partition: this.#index });
-      if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || topic === SCHEDULED_MESSAGES_TOPIC)) {
-        throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
-      }
-      if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
-      const mirrorOperation = mirrorOperationOf(request.transactionalId);
-      if (mirrorOperation !== undefined) {
-        this.#append(this.#partition, records, undefined, mirrorOperation);
-        return;
-      }
-      checkBatch(records, context.apiVersion);
-      // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
-      // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
-      const needsHold = this.#partition.mayFailOverToKafka && !this.#produce.isFromBroker;
-      if (needsHold && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
-      if (isSchedulerRequest(records)) {
-        const served = serveClient(this.#partition, records, this.#produce.request, broker);
-        this.#respondWith(served.then((result) => ({ result, refusal: null })));
-      } else if (isTransactional(records)) {
-        this.#appendInTransaction(this.#partition, records);
+      if (startExtension(this, topic, records)) return;
+      const partition = this.authorize(topic);
+      const batch = this.checkBatch(partition, records);
+      if (isTransactional(records)) {
+        this.#appendInTransaction(partition, batch);
       } else {
-        this.#sequences = sequenceRangeOf(records);
-        this.#append(this.#partition, records);
+        this.#sequences = sequenceRangeOf(batch);
+        this.#append(partition, batch);
       }
     } catch (thrown) {
       this.refused(thrown);
     }
   }
 
-  #respondWith(served: Promise<SchedulerResponse>): void {
-    served.then(
-      ({ result: baseOffset, refusal: errorMessage }) => {
-        this.response = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, errorMessage };
-        this.#produce.responded();
-      },
-      (thrown) => this.refused(thrown),
-    );
+  authorize(topic: string): Partition {
+    const { context, broker, isFromBroker } = this.produce;
+    if (!isFromBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
+    this.#partition = broker.replicas.get({ topic, partition: this.index });
+    if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || topic === SCHEDULED_MESSAGES_TOPIC)) {
+      throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
+    }
+    return this.#partition;
+  }
+
+  checkBatch(partition: Partition, records: Buffer | null): Buffer {
+    const { context, isFromBroker } = this.produce;
+    if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
+    checkFormat(records, context.apiVersion);
+    // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
+    // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
+    const needsHold = partition.mayFailOverToKafka && !isFromBroker;
+    if (needsHold && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
+    return records;
   }
 
   /** Appends once the coordinator has confirmed that the partition is part of the transaction. */
   #appendInTransaction(partition: Partition, records: Buffer): void {
-    const { request, context, broker } = this.#produce;
+    const { request, context, broker } = this.produce;
     const { apiVersion } = context;
     const writes = broker.transactionalWrites;
     writes.admit(partition, transactionalWrite(records, request.transactionalId!, apiVersion), {
@@ -319,24 +287,25 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     });
   }
 
-  #append(partition: Partition, records: Buffer, rules?: TransactionRules, mirrorOperation?: MirrorOperation): void {
+  #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
     try {
-      this.#reachedLog = true;
-      partition.traffic.produces++;
-      if (this.#produce.request.acks === ALL_IN_SYNC) {
-        this.#leader = partition.leader;
-        this.#leader.checkEnoughInSync();
-      }
-      if (mirrorOperation === undefined) partition.startAppend(records, 'client', this, rules);
-      else partition.startMirrorOperation(mirrorOperation, records, this);
+      this.beginAppend(partition);
+      partition.startAppend(records, 'client', this, rules);
     } catch (thrown) {
       this.refused(thrown);
     }
   }
 
+  beginAppend(partition: Partition): void {
+    this.#reachedLog = true;
+    partition.traffic.produces++;
+    if (this.produce.request.acks !== ALL_IN_SYNC) return;
+    this.#leader = partition.leader;
+    this.#leader.checkEnoughInSync();
+  }
+
   scheduled(records: Buffer, isDuplicate: boolean): void {
-    if (!isDuplicate) this.#produce.broker.schedulerClient.checkAccepts(this.#partition!);
-    this.#scheduled = records;
+    this.#scheduled = new ScheduledRecords(this.produce, this.#partition!, records, isDuplicate);
   }
 
   appended(info: AppendInfo): void {
@@ -346,7 +315,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       return;
     }
     this.#leader.whenCommitted(this);
-    if (this.response === undefined) this.#produce.awaitFollowers(this);
+    if (this.response === undefined) this.produce.awaitFollowers(this);
   }
 
   get endOffset(): number {
@@ -358,55 +327,48 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       this.#succeed();
       return;
     }
-    this.#store(this.#scheduled).then(
+    this.#scheduled.store(this.#appended!.baseOffset).then(
       () => this.#succeed(),
       (thrown) => this.refused(thrown),
     );
   }
 
-  #store(scheduled: Buffer): Promise<void> {
-    const { request, broker } = this.#produce;
-    this.#isScheduling = true;
-    return storeScheduled(this.#partition!, scheduled, this.#appended!.baseOffset, request, broker);
+  respond(baseOffset: number, errorMessage: string | null): void {
+    this.response = { index: this.index, errorCode: ErrorCode.NONE, baseOffset, errorMessage };
+    this.produce.responded();
   }
 
   #succeed(): void {
     const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended!;
-    this.response = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
-    this.#produce.responded();
+    this.response = { index: this.index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
+    this.produce.responded();
   }
 
   /** Fails the append if it is still waiting for followers. */
   abortWait(error: KafkaError): void {
-    if (this.#appended === undefined || this.response !== undefined || this.#isScheduling) return;
+    if (this.#appended === undefined || this.response !== undefined || this.#scheduled?.isStoring) return;
     this.#leader?.forget(this);
-    // The appended records stay in the log after a timeout, so store the scheduled records too, even though the
-    // response is an error. This is unnecessary for an idempotent producer: its retry stores them once the batch is
-    // committed.
-    if (this.#scheduled !== undefined && new BatchView(this.#scheduled).producerId < 0) {
-      this.#store(this.#scheduled).catch(() => {});
-    }
+    this.#scheduled?.replicationAborted(this.#appended.baseOffset);
     this.refused(error);
   }
 
   refused(thrown: unknown): void {
-    const { context, broker } = this.#produce;
+    const { context, broker } = this.produce;
     let error = toKafkaError(thrown);
     if (this.#sequences !== undefined && this.#appended === undefined) {
       error = rejectBatch(context.session, this.#partition!, this.#sequences, error);
     }
-    if (this.#scheduled !== undefined && isRetriable(error.error)) this.#produce.disconnect(error);
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {
-      broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.#index }, 'append failed');
+      broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.index }, 'append failed');
     }
     const includesLogStart = this.#reachedLog && !WITHOUT_LOG_START.has(error.error);
     const logStartOffset = includesLogStart ? (this.#partition?.log.logStartOffset ?? -1) : -1;
     const isHintServed = context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS;
-    const place = { topic: this.#topicName(), partition: this.#index };
+    const place = { topic: this.#topicName(), partition: this.index };
     const hint = isHintServed ? leaderHint(error, place, broker) : {};
-    this.response = { ...failure(this.#index, error), logStartOffset, ...this.#place(), ...hint };
-    this.#produce.failed();
+    this.response = { ...failure(this.index, error), logStartOffset, ...this.#place(), ...hint };
+    this.produce.failed(this.#scheduled?.disconnectionAfter(error));
   }
 
   /** Returns the position of the appended records in the log, even if they have not been committed yet. */
@@ -417,7 +379,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   }
 
   #topicName(): string | undefined {
-    const { context, broker } = this.#produce;
+    const { context, broker } = this.produce;
     if (context.apiVersion < FIRST_VERSION_WITH_TOPIC_IDS) return this.#topic.name;
     return broker.image().topicsById.get(this.#topic.topicId)?.name;
   }
@@ -427,7 +389,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
  * Performs the batch checks that depend on the rules of the Produce API. All other validation happens when the batch is
  * appended to the log.
  */
-function checkBatch(records: Buffer, apiVersion: number): void {
+function checkFormat(records: Buffer, apiVersion: number): void {
   if (records.length < BATCH_HEADER_BYTES)
     throw new KafkaError('INVALID_RECORD', 'the records are not a valid record batch');
   const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(LENGTH);

@@ -1,6 +1,6 @@
 /** Handling of scheduled records in Produce requests (ADR 0098). */
 import { clusterForbidden } from '../../../../protocol/acls.ts';
-import { KafkaError } from '../../../../protocol/errors.ts';
+import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, records } from '../../../../protocol/records/batch.ts';
 import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
 import { validateForLeader } from '../../log/appends/batch-validator.ts';
@@ -10,7 +10,9 @@ import type { Partition } from '../../replication/partition.ts';
 import { decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
 import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
+import { CloseConnection } from '../handler.ts';
 import type { RequestContext } from '../request-context.ts';
+import type { ProduceCall, ProduceRequest } from './partition-write.ts';
 
 /**
  * The minimum timeout for storing scheduled records. It allows enough time to create the scheduler's internal topic if
@@ -23,12 +25,6 @@ const MIN_TIMEOUT_MS = 5_000;
  */
 const MIN_UNACKNOWLEDGED_TIMEOUT_MS = 30_000;
 const MAX_CANCEL_BYTES = 256;
-
-interface ProduceRequest {
-  readonly transactionalId: string | null;
-  readonly acks: number;
-  readonly timeoutMs: number;
-}
 
 /**
  * Whether the batch is a request to the scheduler, which is indicated by the special base offset
@@ -87,29 +83,58 @@ export async function serveClient(
   );
 }
 
-/**
- * Stores the scheduled records that were removed from a batch. Called after the rest of the batch has been appended at
- * `baseOffset`.
- */
-export async function storeScheduled(
-  partition: Partition,
-  scheduled: Buffer,
-  baseOffset: number,
-  request: ProduceRequest,
-  { schedulerClient }: BrokerContext,
-): Promise<void> {
-  const producer = producerOf(new BatchView(scheduled), request);
-  const check = (): void => {
-    partition.checkLeader(-1);
-    if (producer.transactionalId === null) return;
-    // Check that the transaction is still open. With transaction versions before 2, a delayed write would otherwise
-    // become part of the producer's next transaction.
-    const firstOffset = partition.log.producers.transactionFirstOffset(producer.producerId);
-    if (firstOffset >= 0 && firstOffset <= baseOffset) return;
-    throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
-  };
-  const timeoutMs = timeoutOf(request);
-  await schedulerClient.request(partition, { ...producer, batch: scheduled, isAppended: true }, timeoutMs, check);
+/** The scheduled records that the log removed from an ordinary batch. They are stored after the rest of the batch. */
+export class ScheduledRecords {
+  isStoring = false;
+  readonly #produce: ProduceCall;
+  readonly #partition: Partition;
+  readonly #batch: Buffer;
+
+  /** Throws if the scheduler accepts no new messages for the partition. */
+  constructor(produce: ProduceCall, partition: Partition, batch: Buffer, isDuplicate: boolean) {
+    if (!isDuplicate) produce.broker.schedulerClient.checkAccepts(partition);
+    this.#produce = produce;
+    this.#partition = partition;
+    this.#batch = batch;
+  }
+
+  /** Stores the records, after the rest of the batch has been appended at `baseOffset`. */
+  async store(baseOffset: number): Promise<void> {
+    this.isStoring = true;
+    const { request, broker } = this.#produce;
+    const partition = this.#partition;
+    const producer = producerOf(new BatchView(this.#batch), request);
+    const check = (): void => {
+      partition.checkLeader(-1);
+      if (producer.transactionalId === null) return;
+      // Check that the transaction is still open. With transaction versions before 2, a delayed write would otherwise
+      // become part of the producer's next transaction.
+      const firstOffset = partition.log.producers.transactionFirstOffset(producer.producerId);
+      if (firstOffset >= 0 && firstOffset <= baseOffset) return;
+      throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
+    };
+    const stored = { ...producer, batch: this.#batch, isAppended: true };
+    await broker.schedulerClient.request(partition, stored, timeoutOf(request), check);
+  }
+
+  /**
+   * The appended records stay in the log after a timeout, so this stores the scheduled records too, even though the
+   * response is an error. That is unnecessary for an idempotent producer: its retry stores them once the batch is
+   * committed.
+   */
+  replicationAborted(baseOffset: number): void {
+    if (new BatchView(this.#batch).producerId < 0) this.store(baseOffset).catch(() => {});
+  }
+
+  /**
+   * After a retriable error, the connection must close, so that the producer resends this request and all later ones.
+   * An error response is not enough, because librdkafka considers a batch written once a later batch for the same
+   * partition has been acknowledged.
+   */
+  disconnectionAfter(cause: KafkaError): CloseConnection | undefined {
+    if (!isRetriable(cause.error)) return undefined;
+    return new CloseConnection(`scheduled records may not have been stored: ${cause.message}`, { cause });
+  }
 }
 
 function timeoutOf({ acks, timeoutMs }: ProduceRequest): number {

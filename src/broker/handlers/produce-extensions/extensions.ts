@@ -1,0 +1,73 @@
+/**
+ * Samsa's additions to the Produce API. This is the only module of the folder that the handler calls. The additions use
+ * field values that Kafka clients never send, so they need no API keys of their own.
+ *
+ * | Extension | Selected by |
+ * | --- | --- |
+ * | append to a mirror partition, or stop it (ADR 0093) | a reserved transactional ID |
+ * | schedule or cancel messages (ADR 0098) | a reserved base offset |
+ * | request from a broker to the scheduler | the same base offset, on `__scheduled_messages` |
+ * | scheduled records in an ordinary batch | record headers, which the log finds while validating the batch |
+ * | write on behalf of a client | a broker's client ID and proof of its identity |
+ */
+
+import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
+import { mayDoToCluster } from '../access/access.ts';
+import type { PartitionWrite, ProduceCall } from './partition-write.ts';
+import { isSchedulerRequest, serveBroker, serveClient } from './scheduling.ts';
+
+export { ScheduledRecords } from './scheduling.ts';
+
+/** Matches the client ID that `BrokerClient` uses, and captures the broker ID. */
+const BROKER_CLIENT_ID = /^broker-(\d+)$/;
+
+/**
+ * Whether the request comes from another broker that is writing scheduled messages or dead letters. Those messages have
+ * already been authorized and counted against a client's quota. Without an authorizer, every client has the
+ * ClusterAction permission, so a broker proves its identity with its incarnation ID (see `sendBatch`).
+ */
+export function isSentByBroker({ request, context, broker }: ProduceCall): boolean {
+  const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
+  if (id === undefined || context.listenerName !== broker.config.interBrokerListenerName) return false;
+  if (broker.authorizer !== null) return mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);
+  return request.transactionalId === broker.image().brokers.get(Number(id))?.incarnationId;
+}
+
+/**
+ * Authorizes a request whose transactional ID selects an extension. Returns false for an ordinary transactional ID.
+ * @throws CLUSTER_AUTHORIZATION_FAILED
+ */
+export function authorizeExtension({ request, context, broker }: ProduceCall): boolean {
+  if (mirrorOperationOf(request.transactionalId) === undefined) return false;
+  if (!mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
+  return true;
+}
+
+/** Starts the extension that a partition's records select. Returns false if they are an ordinary batch. */
+export function startExtension(write: PartitionWrite, topic: string, records: Buffer | null): boolean {
+  const { request, context, broker } = write.produce;
+  const mirrorOperation = mirrorOperationOf(request.transactionalId);
+  if (topic === SCHEDULED_MESSAGES_TOPIC && isSchedulerRequest(records)) {
+    serveBroker(write.index, records, context, broker).then(
+      ({ result, refusal }) => write.respond(result, refusal),
+      (thrown) => write.refused(thrown),
+    );
+  } else if (mirrorOperation !== undefined) {
+    const partition = write.authorize(topic);
+    if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
+    write.beginAppend(partition);
+    partition.startMirrorOperation(mirrorOperation, records, write);
+  } else if (isSchedulerRequest(records)) {
+    const partition = write.authorize(topic);
+    serveClient(partition, write.checkBatch(partition, records), request, broker).then(
+      (result) => write.respond(result, null),
+      (thrown) => write.refused(thrown),
+    );
+  } else {
+    return false;
+  }
+  return true;
+}
