@@ -49,7 +49,7 @@ export async function startTestBroker(
   settings: Record<string, string> = {},
   directory?: string,
   lines?: string[],
-  ports: Pick<BrokerOptions, 'clock' | 'tracing'> = {},
+  ports: Pick<BrokerOptions, 'clock' | 'tracing' | 'observers'> = {},
   finish: Finish = onTestFinished,
 ): Promise<TestBroker> {
   const dir = directory ?? (await mkdtemp(join(tmpdir(), 'samsa-test-')));

@@ -14,6 +14,7 @@ import type { BrokerContext, ServedApi, ServingContext } from '../handlers/conte
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
 import { isForwardable } from '../handlers/table.ts';
+import { type Observation, ObservedRequest } from './observation.ts';
 import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
 import { type Request, RunningRequest, Served } from './running-request.ts';
@@ -32,6 +33,8 @@ export interface Intercepted<Context = BrokerContext> {
   readonly request: object;
   readonly context: RequestContext;
   readonly broker: Context;
+  /** `observed.summary()` describes the request, and in `afterwards` also its response. */
+  readonly observed: ObservedRequest;
   /**
    * Callbacks that run in order after the request is handled and before its response is sent. Like an `Interceptor`,
    * they can delay or replace the response, or close the connection.
@@ -45,6 +48,11 @@ export interface Intercepted<Context = BrokerContext> {
  * `CloseConnection`, the connection is closed.
  */
 export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
+
+/** The observers of a dispatcher's requests, and the hook for fault injection. */
+export interface Watchers<Context> extends Observation {
+  readonly intercept?: Interceptor<Context> | undefined;
+}
 
 type HandlerOf<Context extends ServingContext> = Handler<Message, Message, Context>;
 
@@ -77,7 +85,7 @@ export class Dispatcher<Context extends ServingContext> {
   readonly #broker: Context;
   readonly #stats: RequestStats;
   readonly #principalOf: PrincipalOf;
-  readonly #intercept: Interceptor<Context> | undefined;
+  readonly #watchers: Watchers<Context> | undefined;
   readonly #hugeRequests = new Mutex();
 
   constructor(
@@ -85,12 +93,12 @@ export class Dispatcher<Context extends ServingContext> {
     broker: Context,
     stats: RequestStats,
     principalOf: PrincipalOf,
-    intercept?: Interceptor<Context> | undefined,
+    watchers?: Watchers<Context> | undefined,
   ) {
     this.#broker = broker;
     this.#stats = stats;
     this.#principalOf = principalOf;
-    this.#intercept = intercept;
+    this.#watchers = watchers;
     for (const handler of handlers) {
       const versions = servedVersions(handler);
       const { name, apiKey } = handler.request;
@@ -148,13 +156,18 @@ export class Dispatcher<Context extends ServingContext> {
     context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
     this.#stats.began(stats, context);
     const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    const watchers = this.#watchers;
+    if (watchers === undefined) return failure === undefined ? running.serve() : running.failed(failure);
+    const observed = new ObservedRequest(watchers, handler, request, frame.length, context, connection);
+    running.observed = observed;
+    observed.begin();
     if (failure !== undefined) return running.failed(failure);
-    if (this.#intercept === undefined) return running.serve();
+    if (watchers.intercept === undefined) return running.serve();
     const afterwards: Intercepted['afterwards'] = [];
     const serve = (): ReturnType<FrameHandler> =>
       afterwards.length === 0 ? running.serve() : respondAfter(running, afterwards);
     try {
-      const held = this.#intercept({ handler, request, context, broker: this.#broker, afterwards });
+      const held = watchers.intercept({ handler, request, context, broker: this.#broker, observed, afterwards });
       if (held === undefined) return serve();
       context.quota?.suspend();
       return held.then(serve, (failure) => running.failed(failure));

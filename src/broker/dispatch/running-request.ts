@@ -15,6 +15,7 @@ import type { ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import type { RequestContext } from '../handlers/request-context.ts';
 import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS } from './large-requests.ts';
+import type { ObservedRequest } from './observation.ts';
 import type { ApiStats, RequestStats } from './request-stats.ts';
 
 export type Request = Parameters<Handler['handle']>[0];
@@ -94,6 +95,8 @@ function codecOf(message: Message, version: number, known: (Codec | undefined)[]
 }
 
 export class RunningRequest<Context extends ServingContext> {
+  /** Notified of the outcome, if the dispatcher has observers. */
+  observed: ObservedRequest | undefined = undefined;
   readonly #served: Served<Context>;
   readonly #header: RequestHeader;
   readonly #request: Request;
@@ -167,12 +170,15 @@ export class RunningRequest<Context extends ServingContext> {
 
   /** Releases the request's buffer, if the handler no longer needs it, and encodes the response. */
   #handled(value: object | null): FrameResponse | Promise<FrameResponse> {
+    // Observers may read the request, so they run before its buffer is released.
+    this.observed?.end('completed', value);
     if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
     return this.encode(value);
   }
 
   /** Encodes the response, asynchronously if it has thousands of elements. */
   encode(value: object | null): FrameResponse | Promise<FrameResponse> {
+    this.observed?.end('completed', value);
     const { startedMs, workedSinceMs } = this.#context;
     // `nowMs` is NaN if request timing is disabled, and `startedMs` is NaN if it was disabled when the request started.
     const nowMs = this.#stats.now();
@@ -227,6 +233,7 @@ export class RunningRequest<Context extends ServingContext> {
     try {
       response = this.#responseTo(failure);
     } catch (closing) {
+      this.observed?.end('closed', null);
       if (this.#context.decisions !== null) void this.#audit(null);
       throw closing;
     }

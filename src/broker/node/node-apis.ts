@@ -13,6 +13,7 @@ import type { Random } from '../../common/platform/random.ts';
 import { ANONYMOUS } from '../../common/security/principal.ts';
 import type { EarlyHandler } from '../dispatch/deferred-dispatcher.ts';
 import { Dispatcher, type Interceptor, servedApis } from '../dispatch/dispatcher.ts';
+import type { RequestObserver } from '../dispatch/observation.ts';
 import type { PrincipalOf } from '../dispatch/request-context.ts';
 import { RequestStats } from '../dispatch/request-stats.ts';
 import type { AuthenticationCounts } from '../dispatch/sasl-listener.ts';
@@ -94,10 +95,14 @@ export async function newControllerApis(
     SERVED_WHILE_NEW.has(frame.length >= 2 ? frame.readInt16BE(0) : -1) ? serve(frame, connection, turn) : undefined;
 }
 
-/** @param intercept called before each client request is handled */
+/**
+ * @param observers notified of each client request
+ * @param intercept called before each client request is handled
+ */
 export function brokerApis(
   broker: BrokerParts,
   parts: ApisParts,
+  observers: readonly RequestObserver[],
   intercept: Interceptor | undefined,
 ): Promise<NodeApis> {
   const context = brokerContext(broker, {
@@ -105,7 +110,9 @@ export function brokerApis(
     dispatchForwarded: (frame, envelope) => dispatcher.dispatchForwarded(frame, envelope),
   });
   const principal = principalOf(parts);
-  const dispatcher = new Dispatcher(brokerHandlers, context, parts.stats, principal, intercept);
+  const topicName = (topicId: string) => context.image().topicsById.get(topicId)?.name;
+  const watchers = { observers, intercept, topicName, logger: context.logger };
+  const dispatcher = new Dispatcher(brokerHandlers, context, parts.stats, principal, watchers);
   const ofBroker = new Dispatcher(brokerHandlers, { ...context, ...AS_NODE }, parts.stats, principal);
   return withAuthentication(broker, parts, { dispatcher, ofBroker }, 'broker');
 }

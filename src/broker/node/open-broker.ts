@@ -18,6 +18,7 @@ import type { Coordinators } from '../coordinator/coordinators.ts';
 import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
 import type { Interceptor } from '../dispatch/dispatcher.ts';
 import { LocalClients } from '../dispatch/local-clients.ts';
+import type { RequestObserver } from '../dispatch/observation.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
@@ -48,6 +49,8 @@ import { followMetadata, openTier, type TierFactory } from './open-tier.ts';
 export interface BrokerOptions extends NodeOptions {
   /** Called before each client request is handled, for fault injection in tests. */
   readonly intercept?: Interceptor | undefined;
+  /** Notified of each client request and its outcome. */
+  readonly observers?: readonly RequestObserver[] | undefined;
   /** Receives tracing spans from the Kafka clients that run inside this process. */
   readonly tracing?: Tracing | undefined;
   /**
@@ -64,12 +67,15 @@ type Parts = Awaited<ReturnType<typeof openParts>>;
  * Starts a broker, and resolves once it is serving requests. Each component is registered with `running`, which stops
  * them in reverse order at shutdown.
  */
-export async function openBroker({ intercept, tracing, makeTier, ...options }: BrokerOptions, running: RunningParts) {
+export async function openBroker(
+  { intercept, observers = [], tracing, makeTier, ...options }: BrokerOptions,
+  running: RunningParts,
+) {
   if (!options.config.roles.broker)
     throw new ConfigError('process.roles must include broker to start this node as a broker.');
   const node = await openNode(options, running);
   const parts = await openParts(node, makeTier, running);
-  const apis = await brokerApis(parts, node, intercept);
+  const apis = await brokerApis(parts, node, observers, intercept);
   await register(node, parts, running);
   await applyMetadata(node, parts, running);
   const fetchers = openFetchers(node.ports, parts);

@@ -1,0 +1,239 @@
+/**
+ * Reduces any request and its response to the few facts that traces, detectors and fault rules select by. The facts are
+ * found through the message schemas, so a new API needs no code here.
+ */
+import { CoordinatorType } from '../../../protocol/constants.ts';
+import { ErrorCode, type ErrorName, errorName } from '../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
+import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { MessagePart } from '../../../protocol/wire/message-part.ts';
+
+/** The sender of a request. It contains no credentials. */
+export interface ClientSummary {
+  /** Unique among the broker's network connections. The IDs of in-process clients start with `local-`. */
+  readonly connectionId: string;
+  /** Empty if the client sent none. */
+  readonly clientId: string;
+  readonly host: string;
+  readonly port: number;
+  readonly listener: string;
+  /** For example `User:alice`. */
+  readonly principal: string;
+  /** From ApiVersions (KIP-511). Both are `unknown` for clients that do not send them, such as kafkajs. */
+  readonly softwareName: string;
+  readonly softwareVersion: string;
+}
+
+export interface PartitionSummary {
+  readonly topic: string;
+  readonly partition: number;
+  /**
+   * The fetch offset, the committed offset, the base offset of an append, or the result of ListOffsets. If an
+   * incremental fetch omits its offset, this is the base offset of the first batch returned. Null if there is none.
+   */
+  readonly offset: number | null;
+  /** The offset after the last record appended or returned. Null if there is none, or if it is sent from a file. */
+  readonly endOffset: number | null;
+  /** The number of records in the produced or returned batches, without transaction markers. 0 if sent from a file. */
+  readonly records: number;
+  /** The size of the produced or returned batches. */
+  readonly bytes: number;
+  readonly error: ErrorName | null;
+}
+
+/** `closed`: the connection is closed instead of responding. A Produce with acks=0 that succeeds is `completed`. */
+export type RequestOutcome = 'pending' | 'completed' | 'closed';
+
+/** A request and, unless it is pending, its response. Plain data, without record contents or credentials. */
+export interface RequestSummary {
+  /** The API name as in Kafka's metrics, such as `Produce`. */
+  readonly api: string;
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly client: ClientSummary;
+  /** Topic IDs are resolved to names. The ID of an unknown topic is omitted. */
+  readonly topics: readonly string[];
+  readonly partitions: readonly PartitionSummary[];
+  /** The first group that the request names. Fetch requests name none. */
+  readonly groupId: string | null;
+  readonly memberId: string | null;
+  readonly transactionalId: string | null;
+  readonly outcome: RequestOutcome;
+  /** The first error in the response, whether of the whole request or of one entry. */
+  readonly error: ErrorName | null;
+  /** Whether the message had more than `MAX_ENTRIES` array elements, of which the rest are not summarized. */
+  readonly isTruncated: boolean;
+}
+
+/** Resolves a topic ID, or returns undefined if no such topic exists. */
+export type TopicNames = (topicId: string) => string | undefined;
+
+/** Bounds the time and memory that one summary takes, whatever the size of the request. */
+const MAX_ENTRIES = 5000;
+
+const PARTITION_FIELDS = ['partition', 'partitionIndex', 'index'];
+const PARTITION_LISTS: ReadonlySet<string> = new Set(['partitions', 'partitionIndexes']);
+const OFFSET_FIELDS = ['fetchOffset', 'committedOffset', 'baseOffset', 'offset'];
+const ERROR_FIELDS = ['errorCode', 'partitionErrorCode', 'acknowledgeErrorCode'];
+
+type Struct = Readonly<Record<string, unknown>>;
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+/** Collects the facts of a request, and later those of its response. */
+export class SummaryBuilder {
+  readonly #nameOf: TopicNames;
+  readonly #topics = new Set<string>();
+  readonly #partitions = new Map<string, Mutable<PartitionSummary>>();
+  #groupId: string | null = null;
+  #memberId: string | null = null;
+  #transactionalId: string | null = null;
+  #error: ErrorName | null = null;
+  #isResponse = false;
+  #entriesLeft = MAX_ENTRIES;
+  #isTruncated = false;
+
+  constructor(message: Message, request: object, nameOf: TopicNames) {
+    this.#nameOf = nameOf;
+    this.#visit(message.fields, Object(request), undefined);
+    // FindCoordinator is the only API whose schema cannot declare what its key is.
+    if (message.name === 'FindCoordinatorRequest') this.#addCoordinatorKey(Object(request));
+  }
+
+  addResponse(message: Message, response: object): void {
+    this.#isResponse = true;
+    this.#entriesLeft = MAX_ENTRIES;
+    this.#visit(message.fields, Object(response), undefined);
+  }
+
+  build(header: Pick<RequestSummary, 'api' | 'apiVersion' | 'correlationId' | 'client' | 'outcome'>): RequestSummary {
+    return {
+      ...header,
+      topics: [...this.#topics],
+      partitions: Array.from(this.#partitions.values(), (partition) => ({ ...partition })),
+      groupId: this.#groupId,
+      memberId: this.#memberId,
+      transactionalId: this.#transactionalId,
+      error: this.#error,
+      isTruncated: this.#isTruncated,
+    };
+  }
+
+  #addCoordinatorKey({ key, keyType, coordinatorKeys }: Struct): void {
+    const first = nonEmpty(key) ?? nonEmpty(Object(coordinatorKeys)[0]);
+    if (keyType === CoordinatorType.GROUP) this.#groupId = first;
+    if (keyType === CoordinatorType.TRANSACTION) this.#transactionalId = first;
+  }
+
+  /** @param outerTopic the topic of the enclosing struct */
+  #visit(fields: Fields, struct: Struct, outerTopic: string | undefined): void {
+    const topic = this.#topicOf(fields, struct) ?? outerTopic;
+    const error = errorOf(struct);
+    this.#error ??= error;
+    this.#memberId ??= nonEmpty(struct.memberId);
+    const partition = firstNumber(struct, PARTITION_FIELDS);
+    if (topic !== undefined && partition !== undefined) this.#addPartition(topic, partition, struct, error);
+    for (const name in fields) {
+      const [field, value] = [fields[name]!, struct[name]];
+      if (value === null || value === undefined || field.kind === 'records' || name === 'forgottenTopicsData') continue;
+      if (!Array.isArray(value)) this.#visitValue(name, field, value, topic);
+      else for (let i = 0; i < value.length && this.#takeEntry(); i++) this.#visitValue(name, field, value[i], topic);
+    }
+  }
+
+  #visitValue(name: string, field: Field, value: unknown, topic: string | undefined): void {
+    const inner = field.fields ?? (typeof field.element === 'object' ? field.element : undefined);
+    const { entityType } = field.options;
+    if (inner !== undefined) this.#visit(inner, Object(value), topic);
+    else if (entityType === 'groupId') this.#groupId ??= nonEmpty(value);
+    else if (entityType === 'transactionalId') this.#transactionalId ??= nonEmpty(value);
+    else if (entityType === 'topicName' && typeof value === 'string') this.#addTopic(value);
+    else if (topic !== undefined && typeof value === 'number' && PARTITION_LISTS.has(name))
+      this.#partition(topic, value);
+  }
+
+  #takeEntry(): boolean {
+    if (this.#entriesLeft-- > 0) return true;
+    this.#isTruncated = true;
+    return false;
+  }
+
+  #topicOf(fields: Fields, struct: Struct): string | undefined {
+    for (const name in fields) {
+      const topic = fields[name]!.options.entityType === 'topicName' ? nonEmpty(struct[name]) : null;
+      if (topic !== null) return topic;
+    }
+    const topic = typeof struct.topicId === 'string' ? this.#nameOf(struct.topicId) : undefined;
+    if (topic !== undefined) this.#addTopic(topic);
+    return topic;
+  }
+
+  /** A topic that only the response names counts through its partitions, so that listings add no topics. */
+  #addTopic(topic: string): void {
+    if (!this.#isResponse && topic !== '') this.#topics.add(topic);
+  }
+
+  #addPartition(topic: string, partition: number, struct: Struct, error: ErrorName | null): void {
+    const offset = firstNumber(struct, OFFSET_FIELDS) ?? -1;
+    const parts = recordsOf(struct);
+    // Skip the entries of listings such as Metadata, which state nothing about the client.
+    if (this.#isResponse && error === null && offset < 0 && parts.length === 0) return;
+    const summary = this.#partition(topic, partition);
+    summary.error ??= error;
+    if (offset >= 0) summary.offset = offset;
+    for (const part of parts) this.#addRecords(summary, part);
+    if ('baseOffset' in struct && offset >= 0) summary.endOffset = offset + summary.records;
+  }
+
+  #addRecords(summary: Mutable<PartitionSummary>, part: MessagePart): void {
+    summary.bytes += part.length;
+    if (!Buffer.isBuffer(part)) return;
+    if (!this.#isResponse) {
+      // Produced bytes have not been validated, so only the count is read from them.
+      const batch = part.length < BATCH_HEADER_BYTES ? undefined : new BatchView(part);
+      if (batch?.magic === 2) summary.records += Math.max(0, batch.count);
+      return;
+    }
+    for (const batch of batches(part)) {
+      summary.offset ??= batch.baseOffset;
+      summary.endOffset = batch.nextOffset;
+      if (!batch.isControl) summary.records += batch.count;
+    }
+  }
+
+  #partition(topic: string, partition: number): Mutable<PartitionSummary> {
+    const name = partitionName({ topic, partition });
+    let summary = this.#partitions.get(name);
+    if (summary === undefined) {
+      summary = { topic, partition, offset: null, endOffset: null, records: 0, bytes: 0, error: null };
+      this.#partitions.set(name, summary);
+      this.#topics.add(topic);
+    }
+    return summary;
+  }
+}
+
+function nonEmpty(value: unknown): string | null {
+  return typeof value === 'string' && value !== '' ? value : null;
+}
+
+function firstNumber(struct: Struct, names: readonly string[]): number | undefined {
+  for (const name of names) {
+    const value = struct[name];
+    if (typeof value === 'number') return value;
+  }
+  return undefined;
+}
+
+function errorOf(struct: Struct): ErrorName | null {
+  for (const name of ERROR_FIELDS) {
+    const code = struct[name];
+    if (typeof code === 'number' && code !== ErrorCode.NONE) return errorName(code);
+  }
+  return null;
+}
+
+function recordsOf({ records }: Struct): readonly MessagePart[] {
+  const parts: readonly MessagePart[] = Array.isArray(records) ? records : Buffer.isBuffer(records) ? [records] : [];
+  return parts.filter(({ length }) => length > 0);
+}
