@@ -4,8 +4,8 @@ import { apis } from '../protocol/schema/requests.ts';
 import { SASL_MECHANISMS } from '../src/broker/config/security/sasl-config.ts';
 import { servedApis } from '../src/broker/dispatch/dispatcher.ts';
 import { brokerHandlers, controllerHandlers } from '../src/broker/handlers/table.ts';
-import { ACTED_ON } from '../src/common/config/acted-on.ts';
 import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
+import { IMPLEMENTED_KEYS } from '../src/common/config/catalogue/implemented.ts';
 
 /** The rows that docs/support.md must contain, generated from the message schemas and the handlers. */
 function rows(): string[] {
@@ -53,7 +53,7 @@ describe('docs/support.md', () => {
   });
 
   it('gives each KIP a status that matches how many of its configs take effect', () => {
-    const effective = new Set<string>(ACTED_ON);
+    const effective = new Set<string>(IMPLEMENTED_KEYS);
     const withConfigs = kips.filter(({ configs }) => configs.length > 0);
     expect(withConfigs.flatMap(({ configs }) => configs).filter((key) => !(key in brokerKeys))).toEqual([]);
     const wrong = withConfigs.filter(

@@ -1,7 +1,7 @@
 /** Builds the `BrokerConfig` from parsed settings, and validates the constraints that involve more than one key. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { ACTED_ON } from '../../common/config/acted-on.ts';
+import { IMPLEMENTED_KEYS } from '../../common/config/catalogue/implemented.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { parseHttpListeners } from '../../common/config/http-listeners.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -15,7 +15,9 @@ import { checkLocalRetention } from './tiered-storage.ts';
 import { topicTexts } from './topic-config.ts';
 
 const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
-const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);
+const PLAIN_FIELDS = IMPLEMENTED_KEYS.filter((key) => !structuredKeys.has(key)).map(
+  (key) => [camelCase(key), key] as const,
+);
 
 /**
  * Builds and validates the broker config. Throws `ConfigError` for the first invalid setting.

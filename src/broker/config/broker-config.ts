@@ -1,5 +1,5 @@
-import type { ActedOnKey } from '../../common/config/acted-on.ts';
 import type { brokerKeys } from '../../common/config/catalogue/broker.ts';
+import type { ImplementedKey } from '../../common/config/catalogue/implemented.ts';
 import type { ConfigType } from '../../common/config/catalogue/key.ts';
 import type { samsaKeys } from '../../common/config/catalogue/samsa.ts';
 import type { HttpEndpoint } from '../../common/config/http-listeners.ts';
@@ -42,9 +42,9 @@ export const STRUCTURED = [
   'process.roles',
   'schema.registry.listeners',
   'security.inter.broker.protocol',
-] as const satisfies readonly ActedOnKey[];
+] as const satisfies readonly ImplementedKey[];
 
-type PlainKey = Exclude<ActedOnKey, (typeof STRUCTURED)[number]>;
+type PlainKey = Exclude<ImplementedKey, (typeof STRUCTURED)[number]>;
 
 /** Has one camel-case field for each config key that Samsa implements. */
 export type PlainFields = { readonly [Key in PlainKey as CamelCase<Key>]: FieldOf<Catalogue[Key]> };

@@ -4,8 +4,7 @@ import { ConfigSource } from '../../../protocol/constants.ts';
 import { brokerSynonyms, listenerBaseName } from '../../common/config/broker-synonyms.ts';
 import { brokerKeys } from '../../common/config/catalogue/broker.ts';
 import { CONFIG_TYPE_CODE, type ConfigKey } from '../../common/config/catalogue/key.ts';
-import { topicKeys } from '../../common/config/catalogue/topic.ts';
-import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
+import { type TopicKey, topicKeys } from '../../common/config/catalogue/topic.ts';
 import { mirrorTopicCatalogue } from '../../common/config/mirror-keys.ts';
 import { defaultText, findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
 import { parseValue } from '../../common/config/value.ts';
@@ -62,7 +61,7 @@ export function describeTopicConfigs(
     if (key.internal && override === undefined) continue;
     const text = override ?? brokerDefault(settings, name);
     const value = text === null ? null : parseValue(name, key, text).text;
-    const synonym = topicSynonyms[name]?.[0];
+    const synonym = key.brokerKeys?.[0];
     const inherited = synonym === undefined ? [] : synonymsOf(broker, dynamic, synonym, false);
     const isOwn = override !== undefined && !isStoredDefault(name, override);
     const own = isOwn ? [{ name, value, source: ConfigSource.TOPIC_CONFIG }] : [];
@@ -161,7 +160,7 @@ export function describeReport(name: string, value: string): ConfigEntry {
 }
 
 const topicNames = Object.keys(topicKeys) as (keyof typeof topicKeys)[];
-const topicEntries = topicNames.sort().map((name): [keyof typeof topicKeys, ConfigKey] => [name, topicKeys[name]]);
+const topicEntries = topicNames.sort().map((name): [keyof typeof topicKeys, TopicKey] => [name, topicKeys[name]]);
 
 /** The catalogue entry for `name`, ignoring any listener prefix. */
 function typeOf(name: string): ConfigKey | undefined {

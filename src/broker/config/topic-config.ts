@@ -1,10 +1,9 @@
 /** Topic configuration: topic overrides layered over broker defaults, which use different names and units. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { ActedOnTopicKey } from '../../common/config/acted-on.ts';
+import type { ImplementedTopicKey } from '../../common/config/catalogue/implemented.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
-import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -23,8 +22,6 @@ import {
 
 type TopicKey = keyof typeof topicKeys;
 
-const synonyms: ReadonlyMap<string, readonly string[]> = new Map(Object.entries(topicSynonyms));
-
 /**
  * Returns the effective value of a topic config: the topic's override if there is one, and otherwise the broker's
  * default. Throws `InvalidValueError` if the override is invalid.
@@ -41,7 +38,7 @@ export function topicValue(settings: Settings, overrides: ReadonlyMap<string, st
  * that is set, with durations converted to milliseconds.
  */
 export function brokerDefault(settings: Settings, name: TopicKey): string | null {
-  for (const synonym of synonyms.get(name) ?? []) {
+  for (const synonym of findTopicKey(name)?.brokerKeys ?? []) {
     const text = settings.text(synonym);
     if (text === null || text === undefined) continue;
     const inMs = inMilliseconds(synonym, text);
@@ -52,8 +49,8 @@ export function brokerDefault(settings: Settings, name: TopicKey): string | null
 
 export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): LogConfig {
   const { settings } = broker;
-  const number = (name: ActedOnTopicKey): number => Number(topicValue(settings, overrides, name).value);
-  const text = (name: ActedOnTopicKey): string => topicValue(settings, overrides, name).text;
+  const number = (name: ImplementedTopicKey): number => Number(topicValue(settings, overrides, name).value);
+  const text = (name: ImplementedTopicKey): string => topicValue(settings, overrides, name).text;
   const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
   const tiering = tieringOf(topicTexts(settings, overrides));
   // The cleanup policy of a tiered topic can include `compact` only if the broker default was changed later. Ignore

@@ -1,6 +1,6 @@
 import { closestName } from '../../common/collections/closest-name.ts';
-import { ACTED_ON } from '../../common/config/acted-on.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
+import { IMPLEMENTED_KEYS } from '../../common/config/catalogue/implemented.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
@@ -32,7 +32,7 @@ const REMOVED: ReadonlySet<string> = new Set([
 ]);
 
 // Do not warn about replication factors of internal topics, which may never be created.
-const acted: ReadonlySet<string> = new Set([...ACTED_ON, ...CAPPED_WHILE_UNSET]);
+const implemented: ReadonlySet<string> = new Set([...IMPLEMENTED_KEYS, ...CAPPED_WHILE_UNSET]);
 /** Implemented keys that can only be set dynamically (Kafka's `DynamicConfig`). */
 const DYNAMIC_ONLY_KEYS: ReadonlySet<string> = new Set([
   'follower.replication.throttled.rate',
@@ -81,7 +81,7 @@ export function warningsAbout(settings: Settings): string[] {
       else idle.push(key);
     } else if (key === 'sasl.jaas.config') {
       warnings.push(`${key} has no effect without a prefix. Use listener.name.<listener>.<mechanism>.${key}.`);
-    } else if (!acted.has(key) && value.trim() !== (defaultText(key) ?? '')) {
+    } else if (!implemented.has(key) && value.trim() !== (defaultText(key) ?? '')) {
       idle.push(key);
     }
   }
@@ -115,7 +115,7 @@ export function requireKnownKey(file: string, keys: readonly string[]): void {
 /** Warnings about dynamic updates that have no effect. */
 export function warningsAboutAltered(keys: readonly string[]): string[] {
   const idle = keys.filter(
-    (key) => !acted.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key) && !isMirrorKey(key),
+    (key) => !implemented.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key) && !isMirrorKey(key),
   );
   const saslKeys = keys.filter((key) => isListenerKey(key) && !listenerBaseName(key)?.startsWith('ssl.'));
   return [
@@ -165,7 +165,7 @@ function isListenerKey(key: string): boolean {
   // These keys count as supported, because listener validation has already rejected any callback handler that is not
   // built in.
   if (mechanism === 'oauthbearer.' && /^sasl\.(?:server|login)\.callback\.handler\.class$/.test(name)) return true;
-  return acted.has(name) && allowed.test(name);
+  return implemented.has(name) && allowed.test(name);
 }
 
 function isKnown(key: string): boolean {

@@ -1,7 +1,7 @@
 /** Converts the broker configuration into the options of each component. */
 
 import { compressionType } from '../../../protocol/records/compression.ts';
-import type { ActedOnKey } from '../../common/config/acted-on.ts';
+import type { ImplementedKey } from '../../common/config/catalogue/implemented.ts';
 import { listenerPrefix } from '../../common/config/listener-values.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { urlOf } from '../../common/net/address.ts';
@@ -76,7 +76,7 @@ export function shareCoordinatorConfig(config: BrokerConfig): ShareCoordinatorCo
 
 /** The log cleaner configuration. `settings` includes dynamic configs. */
 export function cleanerConfig(settings: Settings): CleanerConfig {
-  const number = (key: ActedOnKey): number => Number(settings.value(key));
+  const number = (key: ImplementedKey): number => Number(settings.value(key));
   return {
     threads: number('log.cleaner.threads'),
     backoffMs: number('log.cleaner.backoff.ms'),
@@ -146,7 +146,7 @@ export function netLimits(config: BrokerConfig): NetLimits {
 /** The connection limits that can change at runtime. */
 export function connectionLimits(config: BrokerConfig): ConnectionLimits {
   const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, listeners } = config;
-  const ofListener = (name: string, key: ActedOnKey): number | undefined => {
+  const ofListener = (name: string, key: ImplementedKey): number | undefined => {
     const text = config.original(listenerPrefix(name) + key);
     return text === undefined ? undefined : Number(text);
   };

@@ -1,10 +1,9 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { didYouMean } from '../collections/closest-name.ts';
-import type { ConfigKey } from './catalogue/key.ts';
-import { topicKeys } from './catalogue/topic.ts';
+import { type TopicKey, topicKeys } from './catalogue/topic.ts';
 import { mirrorTopicCatalogue } from './mirror-keys.ts';
 
-const catalogue: ReadonlyMap<string, ConfigKey> = new Map<string, ConfigKey>([
+const catalogue: ReadonlyMap<string, TopicKey> = new Map<string, TopicKey>([
   ...Object.entries(topicKeys),
   ...mirrorTopicCatalogue,
 ]);
@@ -14,8 +13,17 @@ const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
   ['.minutes', 60_000],
 ];
 
-export function findTopicKey(name: string): ConfigKey | undefined {
+export function findTopicKey(name: string): TopicKey | undefined {
   return catalogue.get(name);
+}
+
+/** Describes a broker key that provides the default of a topic key. Returns undefined for other broker keys. */
+export function describeTopicDefault(brokerKey: string): string | undefined {
+  for (const [name, { brokerKeys, description }] of catalogue) {
+    if (description === undefined || !brokerKeys?.some((each) => each === brokerKey)) continue;
+    return `${description} Applies to topics that do not override ${name}.`;
+  }
+  return undefined;
 }
 
 /**

@@ -1,11 +1,10 @@
 /** Generates docs/configuration.md from the broker's own config tables. */
-import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../src/common/config/acted-on.ts';
+
 import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
+import { IMPLEMENTED_KEYS, IMPLEMENTED_TOPIC_KEYS } from '../../../src/common/config/catalogue/implemented.ts';
 import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
 import { samsaKeys } from '../../../src/common/config/catalogue/samsa.ts';
-import { topicKeys } from '../../../src/common/config/catalogue/topic.ts';
-import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
-import { explanationOf } from '../../../src/common/config/explanations.ts';
+import { type TopicKey, topicKeys } from '../../../src/common/config/catalogue/topic.ts';
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { defaultText } from '../../../src/common/config/settings.ts';
 import { ruleOf } from '../../../src/common/config/value-rules.ts';
@@ -13,9 +12,9 @@ import { ruleOf } from '../../../src/common/config/value-rules.ts';
 type Row = readonly string[];
 
 const broker: Readonly<Record<string, ConfigKey>> = brokerKeys;
-const topic: Readonly<Record<string, ConfigKey>> = topicKeys;
+const topic: Readonly<Record<string, TopicKey>> = topicKeys;
 const kafkaNames = Object.keys(brokerKeys);
-const actedOn = ACTED_ON.filter((name) => name in brokerKeys);
+const implemented = IMPLEMENTED_KEYS.filter((name) => name in brokerKeys);
 
 export function configurationDoc(): string {
   return `${intro}
@@ -42,7 +41,7 @@ ${CAPPED_WHILE_UNSET.map((name) => `- ${code(name)}`).join('\n')}
 
 ${table(
   ['Key', 'Type', 'Default', 'Valid values', 'Description'],
-  Object.entries(samsaKeys).map(([name, key]) => [...row(name, key), explanationOf(name, 'broker') ?? '']),
+  Object.entries(samsaKeys).map(([name, key]) => [...row(name, key), key.description]),
 )}
 
 ## Broker keys
@@ -52,7 +51,7 @@ at runtime, per broker or cluster-wide, or only with a restart.
 
 ${table(
   ['Key', 'Type', 'Default', 'Valid values', 'Update mode'],
-  actedOn.map((name) => [...row(name, broker[name]!), broker[name]!.update ?? 'restart']),
+  implemented.map((name) => [...row(name, broker[name]!), broker[name]!.update ?? 'restart']),
 )}
 
 ## Topic keys
@@ -61,10 +60,10 @@ A topic inherits the broker key's value unless it overrides it.
 
 ${table(
   ['Key', 'Type', 'Default', 'Valid values', 'Broker key', 'Description'],
-  ACTED_ON_TOPIC_KEYS.map((name) => [
+  IMPLEMENTED_TOPIC_KEYS.map((name) => [
     ...row(name, topic[name]!),
-    (topicSynonyms[name] ?? []).map(code).join(', '),
-    explanationOf(name, 'topic') ?? '',
+    (topic[name]!.brokerKeys ?? []).map(code).join(', '),
+    topic[name]!.description ?? '',
   ]),
 )}
 
@@ -84,9 +83,9 @@ At runtime, it rejects changes to \`listeners\` and \`listener.security.protocol
 
 Samsa validates these keys but does not use them. It logs a warning if you set one to a non-default value.
 
-**Broker**: ${names(kafkaNames.filter((name) => !(actedOn as readonly string[]).includes(name)))}.
+**Broker**: ${names(kafkaNames.filter((name) => broker[name]!.ignored))}.
 
-**Topics**: ${names(Object.keys(topicKeys).filter((name) => !(ACTED_ON_TOPIC_KEYS as readonly string[]).includes(name)))}.
+**Topics**: ${names(Object.keys(topicKeys).filter((name) => topic[name]!.ignored))}.
 `;
 }
 

@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import { STRUCTURED } from '../../../src/broker/config/broker-config.ts';
 import { groupKeys } from '../../../src/broker/config/group-config.ts';
 import { propertiesFromEnvironment } from '../../../src/broker/config/sources/environment.ts';
-import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../src/common/config/acted-on.ts';
-import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
+import { IMPLEMENTED_KEYS, IMPLEMENTED_TOPIC_KEYS } from '../../../src/common/config/catalogue/implemented.ts';
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { findBrokerKey } from '../../../src/common/config/settings.ts';
+import { findTopicKey } from '../../../src/common/config/topic-keys.ts';
 import { configurationDoc } from './configuration-doc.ts';
 
 test('docs/configuration.md matches the code (regenerate with vitest -u)', async () => {
@@ -22,16 +22,16 @@ test("docs/differences.md lists every default that differs from Kafka's", () => 
 
 test('every config key that is listed as implemented is read somewhere in the source code', () => {
   const source = readSources(join(import.meta.dirname, '../../../src'));
-  const throughTopics = ACTED_ON_TOPIC_KEYS.flatMap((name) => topicSynonyms[name] ?? []);
+  const throughTopics = IMPLEMENTED_TOPIC_KEYS.flatMap((name) => findTopicKey(name)!.brokerKeys ?? []);
   // Broker defaults and limits for group configs are looked up by names derived from the group config names.
   const throughGroups = [...groupKeys().keys()].flatMap((name) =>
     ['.', '.min.', '.max.'].map((bound) => `group.${name.replace('.', bound)}`),
   );
   // These keys do not appear literally in the source: they are passed to the OAuth client as a group, and it looks them
   // up by suffix.
-  const ofAssertions = ACTED_ON.filter((key) => key.startsWith('sasl.oauthbearer.assertion.'));
+  const ofAssertions = IMPLEMENTED_KEYS.filter((key) => key.startsWith('sasl.oauthbearer.assertion.'));
   const elsewhere: ReadonlySet<string> = new Set([...STRUCTURED, ...ofAssertions, ...throughTopics, ...throughGroups]);
-  const unread = ACTED_ON.filter((key) => {
+  const unread = IMPLEMENTED_KEYS.filter((key) => {
     const field = key.replace(/\.([a-z])/g, (_, letter: string) => letter.toUpperCase());
     return !elsewhere.has(key) && !new RegExp(`\\b${field}\\b|'${key}'`).test(source);
   });
@@ -54,7 +54,7 @@ test('every SAMSA_ variable in the docs sets a config key or belongs to a CLI co
 /** Reads all source files in src/, except those that only list the config keys. */
 function readSources(directory: string): string {
   return readdirSync(directory, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && entry.name !== 'acted-on.ts')
+    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
     .filter((entry) => !entry.parentPath.endsWith('catalogue'))
     .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
     .join('\n');

@@ -3,7 +3,7 @@
  * mechanism override unprefixed keys.
  */
 
-import type { ActedOnKey } from '../../../common/config/acted-on.ts';
+import type { ImplementedKey } from '../../../common/config/catalogue/implemented.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { prefixedValue } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
@@ -62,8 +62,8 @@ export function oauthConfig(
   prefixes: readonly string[],
   jaas: ReadonlyMap<string, string> | undefined,
 ): OAuthConfig {
-  const value = (key: ActedOnKey) => prefixedValue(settings, key, prefixes);
-  const text = (key: ActedOnKey): string => String(value(key) ?? '').trim();
+  const value = (key: ImplementedKey) => prefixedValue(settings, key, prefixes);
+  const text = (key: ImplementedKey): string => String(value(key) ?? '').trim();
   const validator = text('sasl.oauthbearer.jwt.validator.class');
   if (!VALIDATORS.includes(validator)) {
     throw new ConfigError(

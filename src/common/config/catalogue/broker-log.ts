@@ -19,6 +19,7 @@ export const logKeys = {
     importance: 'MEDIUM',
     valid: '[1,...,17]',
     update: 'cluster-wide',
+    ignored: true,
   },
   'compression.type': {
     type: 'STRING',
@@ -34,7 +35,13 @@ export const logKeys = {
     valid: '[-131072,...,22]',
     update: 'cluster-wide',
   },
-  'cordoned.log.dirs': { type: 'LIST', default: '', importance: 'MEDIUM', update: 'per-broker' },
+  'cordoned.log.dirs': {
+    type: 'LIST',
+    default: '',
+    importance: 'MEDIUM',
+    update: 'per-broker',
+    description: 'Log directories that receive no new partitions, for example before a disk is removed.',
+  },
   'default.replication.factor': { type: 'INT', default: '1', importance: 'MEDIUM' },
   'log.cleaner.backoff.ms': {
     type: 'LONG',
@@ -42,12 +49,15 @@ export const logKeys = {
     importance: 'MEDIUM',
     valid: '[0,...]',
     update: 'cluster-wide',
+    description: 'How often the broker looks for logs to compact.',
   },
   'log.cleaner.dedupe.buffer.size': {
     type: 'LONG',
     default: '134217728',
     importance: 'MEDIUM',
     update: 'cluster-wide',
+    description:
+      'The amount of memory used to deduplicate keys during compaction. With a larger buffer, each pass can compact more of a log.',
   },
   'log.cleaner.delete.retention.ms': {
     type: 'LONG',
@@ -57,19 +67,27 @@ export const logKeys = {
     update: 'cluster-wide',
   },
   'log.cleaner.enable': { type: 'BOOLEAN', default: 'true', importance: 'MEDIUM' },
-  'log.cleaner.io.buffer.load.factor': { type: 'DOUBLE', default: '0.9', importance: 'MEDIUM', update: 'cluster-wide' },
+  'log.cleaner.io.buffer.load.factor': {
+    type: 'DOUBLE',
+    default: '0.9',
+    importance: 'MEDIUM',
+    update: 'cluster-wide',
+    description: 'How full the compaction deduplication buffer may get.',
+  },
   'log.cleaner.io.buffer.size': {
     type: 'INT',
     default: '524288',
     importance: 'MEDIUM',
     valid: '[0,...]',
     update: 'cluster-wide',
+    description: 'The memory used for compaction I/O buffers.',
   },
   'log.cleaner.io.max.bytes.per.second': {
     type: 'DOUBLE',
     default: '1.7976931348623157E308',
     importance: 'MEDIUM',
     update: 'cluster-wide',
+    description: 'The maximum I/O rate of log compaction, counting both reads and writes.',
   },
   'log.cleaner.max.compaction.lag.ms': {
     type: 'LONG',
@@ -92,7 +110,14 @@ export const logKeys = {
     valid: '[0,...]',
     update: 'cluster-wide',
   },
-  'log.cleaner.threads': { type: 'INT', default: '1', importance: 'MEDIUM', valid: '[0,...]', update: 'cluster-wide' },
+  'log.cleaner.threads': {
+    type: 'INT',
+    default: '1',
+    importance: 'MEDIUM',
+    valid: '[0,...]',
+    update: 'cluster-wide',
+    description: 'How many logs are compacted at the same time.',
+  },
   'log.cleanup.policy': {
     type: 'LIST',
     default: 'delete',
@@ -118,6 +143,7 @@ export const logKeys = {
     default: '60000',
     importance: 'HIGH',
     valid: '[0,...]',
+    ignored: true,
   },
   'log.index.interval.bytes': {
     type: 'INT',
@@ -133,7 +159,14 @@ export const logKeys = {
     valid: '[4,...]',
     update: 'cluster-wide',
   },
-  'log.initial.task.delay.ms': { type: 'LONG', default: '30000', importance: 'LOW', valid: '[0,...]', internal: true },
+  'log.initial.task.delay.ms': {
+    type: 'LONG',
+    default: '30000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    internal: true,
+    ignored: true,
+  },
   'log.local.retention.bytes': {
     type: 'LONG',
     default: '-2',
@@ -215,6 +248,7 @@ export const logKeys = {
     importance: 'HIGH',
     valid: '[1,...]',
     update: 'cluster-wide',
+    description: 'How many logs per directory are loaded concurrently at startup.',
   },
   'producer.id.expiration.check.interval.ms': {
     type: 'INT',
@@ -229,6 +263,7 @@ export const logKeys = {
     importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
+    description: 'How long a partition keeps the state of an idle producer for duplicate detection.',
   },
   'unclean.leader.election.enable': { type: 'BOOLEAN', default: 'false', importance: 'HIGH', update: 'cluster-wide' },
   'unclean.leader.election.interval.ms': {

@@ -11,6 +11,7 @@ export const transactionKeys = {
     importance: 'MEDIUM',
     valid: '[524288,...]',
     update: 'cluster-wide',
+    ignored: true,
   },
   'share.coordinator.cold.partition.snapshot.interval.ms': {
     type: 'INT',
@@ -48,7 +49,7 @@ export const transactionKeys = {
     importance: 'HIGH',
     valid: '[1,...]',
   },
-  'share.coordinator.threads': { type: 'INT', default: '1', importance: 'MEDIUM', valid: '[1,...]' },
+  'share.coordinator.threads': { type: 'INT', default: '1', importance: 'MEDIUM', valid: '[1,...]', ignored: true },
   'share.coordinator.write.timeout.ms': { type: 'INT', default: '5000', importance: 'HIGH', valid: '[1,...]' },
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': {
     type: 'INT',
@@ -62,6 +63,8 @@ export const transactionKeys = {
     default: 'true',
     importance: 'LOW',
     update: 'cluster-wide',
+    description:
+      'Whether the broker verifies the first write of a transaction with the coordinator, which prevents hanging transactions.',
   },
   'transaction.remove.expired.transaction.cleanup.interval.ms': {
     type: 'INT',

@@ -20,6 +20,10 @@ export interface ConfigKey {
    * How the key can be updated at runtime (Kafka's `DynamicBrokerConfig`). Absent if changing it requires a restart.
    */
   readonly update?: 'per-broker' | 'cluster-wide';
+  /** Set for Kafka's keys that Samsa validates but does not implement. */
+  readonly ignored?: true;
+  /** A short description for the HTTP API, the console and docs/configuration.md. */
+  readonly description?: string;
 }
 
 export type ConfigType = 'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD';

@@ -3,12 +3,15 @@ import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
-import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../../common/config/acted-on.ts';
 import { listenerBaseName, unitSynonyms } from '../../../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../../../common/config/catalogue/key.ts';
-import { explanationOf } from '../../../../common/config/explanations.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
-import { findTopicKey, inMilliseconds, rejectUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
+import {
+  describeTopicDefault,
+  findTopicKey,
+  inMilliseconds,
+  rejectUnknownTopicConfigs,
+} from '../../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { ruleOf } from '../../../../common/config/value-rules.ts';
 import type { HttpContext } from '../../context.ts';
@@ -118,7 +121,6 @@ const SOURCES = new Map<number, ConfigView['source']>([
   [ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, 'all brokers'],
   [ConfigSource.STATIC_BROKER_CONFIG, 'file'],
 ]);
-const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_TOPIC_KEYS), broker: new Set<string>(ACTED_ON) };
 
 /**
  * Combines the broker's config values with their catalogue entries, sorted by name.
@@ -159,11 +161,11 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     // Kafka reports listener configs as read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,
     isSecret,
-    hasEffect: key === undefined || WITH_EFFECT[of].has(name),
+    hasEffect: !key?.ignored,
     unit: unitOf(name),
     allowed: key === undefined ? null : ruleOf(name, key).allowed,
     choices: key === undefined ? [] : choicesOf(key),
-    explanation: explanationOf(name, of),
+    explanation: key?.description ?? (of === 'broker' ? describeTopicDefault(name) : null) ?? null,
   };
 }
 
