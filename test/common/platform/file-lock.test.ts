@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { lockFile } from '../../../src/common/platform/files/file-lock.ts';
 
@@ -28,9 +30,28 @@ async function lockPath(): Promise<string> {
   return join(directory, '.lock');
 }
 
-async function otherProcess(path: string): Promise<{ child: ChildProcess; says: string }> {
-  const child = spawn(process.execPath, ['-e', OTHER_PROCESS, path], { stdio: ['ignore', 'pipe', 'inherit'] });
-  onTestFinished(() => void child.kill('SIGKILL'));
+/** Like `OTHER_PROCESS`, but uses Samsa's lock as installed with `--omit=optional`, where koffi cannot be loaded. */
+async function withoutKoffi(): Promise<string> {
+  const contents = `
+    import { lockFile } from './file-lock.ts';
+    lockFile(process.argv[1]).then(() => console.log('locked'), (error) => console.log(error.code));
+    setInterval(() => {}, 1000);`;
+  const resolveDir = fileURLToPath(new URL('../../../src/common/platform/files', import.meta.url));
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir },
+    ...{ bundle: true, minify: true, write: false, platform: 'node' },
+    define: { 'import.meta.url': JSON.stringify(join(tmpdir(), 'nothing-installed', 'index.js')) },
+  });
+  return outputFiles![0]!.text;
+}
+
+async function otherProcess(path: string, script = OTHER_PROCESS): Promise<{ child: ChildProcess; says: string }> {
+  const child = spawn(process.execPath, ['-e', script, path], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill('SIGKILL');
+    await exited;
+  });
   const [says] = await once(child.stdout!, 'data');
   return { child, says: String(says).trim() };
 }
@@ -46,6 +67,23 @@ describe('a file lock', () => {
     await (await lockFile(path)).release();
   });
 
+  test('excludes a process without koffi in both directions, until the holder is killed', async () => {
+    const [path, script] = [await lockPath(), await withoutKoffi()];
+    const lock = await lockFile(path);
+    expect((await otherProcess(path, script)).says).toBe('LOCK_HELD');
+    await lock.release();
+    const { child, says } = await otherProcess(path, script);
+    expect(says).toBe('locked');
+    await expect(lockFile(path)).rejects.toMatchObject({ code: 'LOCK_HELD' });
+    expect((await otherProcess(path, script)).says).toBe('LOCK_HELD');
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    await (await lockFile(path)).release();
+  });
+});
+
+// Windows has no fcntl.
+describe.skipIf(process.platform === 'win32')('a file lock is an fcntl lock, as in Java: it', () => {
   test('cannot be acquired by another process while it is held', async () => {
     const path = await lockPath();
     const lock = await lockFile(path);

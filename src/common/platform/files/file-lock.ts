@@ -1,6 +1,7 @@
 /**
  * Acquires the same kind of lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, which is
- * released when the process exits. Node has no API for this, so fcntl is called through koffi.
+ * released when the process exits. Node has no API for this, so fcntl is called through koffi. Windows, and
+ * installations without koffi, use other locks that the operating system also releases (ADR 0118).
  *
  * A POSIX lock belongs to the whole process, so brokers in the same process are kept apart by an in-memory registry
  * instead. The lock is also released as soon as the process closes any descriptor for the file, so no other code may
@@ -8,9 +9,13 @@
  */
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
+import { createServer, type Server } from 'node:net';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { sleep } from '../../async/sleep.ts';
+import { SystemClock } from '../clock.ts';
+import { codeOf } from '../failure.ts';
 import { loadKoffi } from '../native.ts';
 import { FILE_MODE } from './file-modes.ts';
 
@@ -56,6 +61,24 @@ const LAYOUTS: Partial<Record<NodeJS.Platform, FlockLayout>> = {
   darwin: { setLock: 8, getLock: 7, writeLock: 3, typeAt: 20, pidAt: 16 },
 };
 
+/** A way to open a file that fails while another process has it locked or open. */
+interface ExclusiveOpen {
+  readonly flags: number;
+  readonly heldCode: string;
+  readonly retries: number;
+}
+
+const RETRY_MS = 100;
+/** Used where fcntl is unavailable. Node passes these flags to libuv, but does not export them. */
+const EXCLUSIVE_OPEN: Partial<Record<NodeJS.Platform, ExclusiveOpen>> = {
+  // UV_FS_O_EXLOCK denies all sharing. The holder may be a virus scanner, so wait for a moment.
+  win32: { flags: 0x1000_0000, heldCode: 'EBUSY', retries: 30 },
+  // O_EXLOCK and O_NONBLOCK take a BSD lock, which conflicts with fcntl locks on macOS.
+  darwin: { flags: 0x20 | 0x4, heldCode: 'EAGAIN', retries: 0 },
+};
+/** The size of `sun_path` on Linux. */
+const SOCKET_NAME_BYTES = 108;
+
 const openDescriptor = promisify(fs.open);
 const closeDescriptor = promisify(fs.close);
 
@@ -70,39 +93,67 @@ export async function lockFile(path: string): Promise<FileLock> {
   if (lockedHere.has(realPath)) throw new LockHeldError(path, process.pid);
   lockedHere.add(realPath);
   let descriptor: number | undefined;
+  let socket: Server | undefined;
+  const release = async (): Promise<void> => {
+    if (socket !== undefined) await new Promise((closed) => socket!.close(closed));
+    if (descriptor !== undefined) await closeDescriptor(descriptor);
+    lockedHere.delete(realPath);
+  };
   try {
-    descriptor = await openDescriptor(realPath, fs.constants.O_RDWR | fs.constants.O_CREAT, FILE_MODE);
-    const weakness = lockDescriptor(path, descriptor);
-    if (fs.fstatSync(descriptor).nlink > 0) return { weakness, release: () => release(realPath, descriptor!) };
+    const fcntl = loadFcntl();
+    const exclusive = fcntl instanceof Error ? EXCLUSIVE_OPEN[process.platform] : undefined;
+    descriptor = await openLockFile(path, realPath, exclusive);
+    const weakness = exclusive === undefined ? lockDescriptor(path, descriptor, fcntl) : undefined;
+    if (process.platform === 'linux') socket = await bindNameOf(path, descriptor);
+    if (fs.fstatSync(descriptor).nlink > 0) return { weakness, release };
   } catch (error) {
-    if (descriptor === undefined) lockedHere.delete(realPath);
-    else await release(realPath, descriptor);
+    await release();
     throw error;
   }
   // The previous holder deleted the file after this process opened it. A lock on the deleted file is useless, because
   // another process would create and lock a new one, so start again.
-  await release(realPath, descriptor);
+  await release();
   return lockFile(path);
 }
 
-async function release(realPath: string, descriptor: number): Promise<void> {
-  await closeDescriptor(descriptor);
-  lockedHere.delete(realPath);
+async function openLockFile(path: string, realPath: string, exclusive: ExclusiveOpen | undefined): Promise<number> {
+  const flags = fs.constants.O_RDWR | fs.constants.O_CREAT | (exclusive?.flags ?? 0);
+  for (let retries = exclusive?.retries ?? 0; ; retries--) {
+    try {
+      return await openDescriptor(realPath, flags, FILE_MODE);
+    } catch (error) {
+      if (exclusive === undefined || codeOf(error) !== exclusive.heldCode) throw error;
+      if (retries === 0) throw new LockHeldError(path, undefined);
+    }
+    await sleep(new SystemClock(), RETRY_MS);
+  }
+}
+
+/**
+ * Binds an abstract socket that is named after the file, which Linux releases when the process exits. This excludes
+ * other Samsa brokers in the same network namespace, even if one of them has no koffi. Returns undefined if the runtime
+ * or a sandbox does not allow it.
+ */
+function bindNameOf(path: string, descriptor: number): Promise<Server | undefined> {
+  const { dev, ino } = fs.fstatSync(descriptor, { bigint: true });
+  // Fill the address, because Node versions differ in whether they pad a shorter name.
+  const name = `\0samsa-lock-${dev}-${ino}`.padEnd(SOCKET_NAME_BYTES, '-');
+  const server = createServer((connection) => connection.destroy()).unref();
+  return new Promise((resolve, reject) => {
+    server.on('error', (error) =>
+      codeOf(error) === 'EADDRINUSE' ? reject(new LockHeldError(path, undefined)) : resolve(undefined),
+    );
+    server.listen({ path: name, exclusive: true }, () => resolve(server));
+  });
 }
 
 /**
  * Locks an open file. Returns undefined on success, or the reason why the lock cannot be enforced against other
  * processes.
  */
-function lockDescriptor(path: string, descriptor: number): string | undefined {
-  const layout = LAYOUTS[process.platform];
-  if (layout === undefined) return `file locks are not supported on ${process.platform}`;
-  let fcntl: Fcntl;
-  try {
-    fcntl = loadFcntl();
-  } catch (error) {
-    return `koffi cannot be loaded: ${error instanceof Error ? error.message : String(error)}`;
-  }
+function lockDescriptor(path: string, descriptor: number, fcntl: Fcntl | Error): string | undefined {
+  if (fcntl instanceof Error) return fcntl.message;
+  const layout = LAYOUTS[process.platform]!;
   const flock = Buffer.alloc(FLOCK_BYTES);
   flock.writeInt16LE(layout.writeLock, layout.typeAt);
   const errno = fcntl(descriptor, layout.setLock, flock);
@@ -117,8 +168,14 @@ function lockDescriptor(path: string, descriptor: number): string | undefined {
   throw new LockHeldError(path, pid > 0 ? pid : undefined);
 }
 
-function loadFcntl(): Fcntl {
-  const koffi = loadKoffi();
-  const call = koffi.load(null).func('int fcntl(int, int, ...)');
-  return (descriptor, command, flock) => (call(descriptor, command, 'void *', flock) === 0 ? 0 : koffi.errno());
+/** Returns the binding, or an error that says why there is none. */
+function loadFcntl(): Fcntl | Error {
+  if (LAYOUTS[process.platform] === undefined) return new Error(`file locks are not supported on ${process.platform}`);
+  try {
+    const koffi = loadKoffi();
+    const call = koffi.load(null).func('int fcntl(int, int, ...)');
+    return (descriptor, command, flock) => (call(descriptor, command, 'void *', flock) === 0 ? 0 : koffi.errno());
+  } catch (error) {
+    return new Error(`koffi cannot be loaded: ${error instanceof Error ? error.message : String(error)}`);
+  }
 }
