@@ -1,7 +1,8 @@
 /**
  * `npm run test:simulation -- --seeds 10000`: checks 10,000 simulated cluster histories, using all cores. Each run uses
  * new seeds, unless `--first` sets the first one. `--seed 7` replays one history and prints its events. A name selects
- * another simulation: `npm run test:simulation -- raft`.
+ * another simulation: `npm run test:simulation -- raft`. `--disk windows` or `--disk case-insensitive` selects a
+ * disk profile (`test/support/disk-profiles/profiles.ts`).
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -22,6 +23,7 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string', default: '1000' },
     first: { type: 'string', default: String(randomInt(...NEW_SEEDS)) },
     seed: { type: 'string' },
+    disk: { type: 'string', default: '' },
     processes: { type: 'string', default: String(availableParallelism()) },
   },
   allowPositionals: true,
@@ -63,12 +65,13 @@ let next = Number(values.seed ?? values.first);
 const startedMs = performance.now();
 const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
 if (!isOne) {
+  const disk = values.disk && ` --disk ${values.disk}`;
   console.log(`${kind}: seeds ${next} to ${end - 1}`);
-  console.log(`To repeat them: npm run test:simulation -- ${kind} --first ${next} --seeds ${count}`);
+  console.log(`To repeat them: npm run test:simulation -- ${kind} --first ${next} --seeds ${count}${disk}`);
 }
 
 function simulate(first, count) {
-  const env = isOne ? { ...process.env, SEED: values.seed } : process.env;
+  const env = { ...process.env, SAMSA_TEST_DISK: values.disk, ...(isOne ? { SEED: values.seed } : {}) };
   const args = ['--enable-source-maps', outfile, kind, String(first), String(count)];
   const child = spawn(process.execPath, args, { cwd: root, stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
   child.on('message', (counts) => {

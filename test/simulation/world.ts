@@ -9,6 +9,7 @@ import { type Random, seededRandom } from '../../src/common/platform/random.ts';
 import { type ProcessPorts, SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { SimulatedNetwork } from '../../src/common/platform/simulation/simulated-network.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
+import { underProfile, waitsOn } from '../support/disk-profiles/profiles.ts';
 import { VirtualTime } from '../support/virtual-time.ts';
 
 /** The program that a machine runs on every start. Rejects on a fatal error. */
@@ -71,7 +72,8 @@ export class World {
     this.#restarts.get(machine)?.cancel();
     this.tell(`${machine.name} starts`);
     const ports = machine.boot();
-    this.#programs.get(machine)!(ports).catch((failure) => this.fail(failure));
+    const fs = underProfile(ports.fs, this.random, waitsOn(ports.clock));
+    this.#programs.get(machine)!({ ...ports, fs }).catch((failure) => this.fail(failure));
   }
 
   /** Marks the simulation run as failed. Only the first failure is kept. */

@@ -4,6 +4,7 @@ import { batches, records } from '../../protocol/records/batch.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
+import type { FileSystem } from '../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
@@ -57,7 +58,7 @@ export function recordsOn(disk: Disk): Set<string> {
 export type Served = Map<string, ReadonlySet<string> | 'offline'>;
 
 /** @param clusterId the cluster ID for new directories; random by default */
-export async function startOn(fs: MemoryFileSystem, settings: Record<string, string>, clusterId = ''): Promise<Broker> {
+export async function startOn(fs: FileSystem, settings: Record<string, string>, clusterId = ''): Promise<Broker> {
   const all = { listeners: 'PLAINTEXT://127.0.0.1:0', 'offsets.topic.num.partitions': '1', ...settings };
   const set = Object.entries(all).map(([key, value]) => `${key}=${value}`);
   const { config } = loadBrokerConfig({ set, env: { CLUSTER_ID: clusterId } });

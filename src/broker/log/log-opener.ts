@@ -12,6 +12,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
 import type { OffsetEntry } from './directories/checkpoint-file.ts';
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
+import { topicIdIn } from './directories/found-logs.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
 import { contentOf } from './directories/log-files.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
@@ -80,21 +81,35 @@ export class LogOpener {
     return this.#openFiles.count;
   }
 
-  /** Rejects with KAFKA_STORAGE_ERROR if another program's directory already occupies the log's path in `home`. */
-  async checkVacant(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
-    const { fs } = this.#options;
+  /**
+   * Rejects with KAFKA_STORAGE_ERROR if the log's path in `home` is occupied by another program's directory, or by the
+   * log of another topic.
+   */
+  async checkVacant(topicPartition: TopicPartition, topicId: string, home: LogDirectory): Promise<void> {
     const path = pathOf(topicPartition, home);
+    let obstacle: string | undefined;
     try {
-      if (!(await fs.exists(path)) || contentOf(fs, path) !== 'foreign') return;
+      if (await this.#options.fs.exists(path)) obstacle = this.#obstacleAt(topicPartition, topicId, home);
     } catch (error) {
+      // If the disk has failed, the next write will detect it.
       if (!isFileSystemError(error)) throw error;
-      // Ignore the error. If the disk has failed, the next write will detect it.
-      return;
     }
-    throw new KafkaError(
-      'KAFKA_STORAGE_ERROR',
-      `${path} exists and is not a log, so the partition cannot be stored there: move it out of the log directory and restart the broker`,
-    );
+    if (obstacle !== undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', `${path} ${obstacle}`);
+  }
+
+  /** Describes why the existing directory cannot hold the log, and what to do about it. */
+  #obstacleAt(topicPartition: TopicPartition, topicId: string, home: LogDirectory): string | undefined {
+    const { fs } = this.#options;
+    const name = partitionName(topicPartition);
+    const alike = fs.startup.list(home.path).filter((entry) => entry.name.toLowerCase() === name.toLowerCase());
+    if (alike.length > 0 && alike.every((entry) => entry.name !== name)) {
+      return `is the same directory as ${alike[0]!.name} on this case-insensitive disk, so the partition cannot be stored there: delete the topic ${topicPartition.topic}, and use a name that differs in more than case`;
+    }
+    const path = pathOf(topicPartition, home);
+    const refusal = 'so the partition cannot be stored there: move it out of the log directory and restart the broker';
+    if (contentOf(fs, path) === 'foreign') return `exists and is not a log, ${refusal}`;
+    const found = topicIdIn(fs, path).topicId ?? topicId;
+    return found === topicId ? undefined : `holds the log of topic ID ${found}, not of ${topicId}, ${refusal}`;
   }
 
   /** Creates the directory for a new log. File system errors are propagated to the caller. */

@@ -26,6 +26,8 @@ export interface ControllerConfig {
   /** `metadata.max.idle.interval.ms`: the controller writes a NoOpRecord after being idle this long. 0 disables it. */
   readonly metadataMaxIdleIntervalMs: number;
   readonly tokens: TokenConfig;
+  /** Whether this node's disk is case-insensitive, so that topic names must differ in more than case (ADR 0117). */
+  readonly diskIgnoresCase?: boolean;
   /** `num.partitions`. */
   readonly numPartitions: number;
   /** `default.replication.factor`. Null if unset, in which case it depends on the number of brokers. */

@@ -33,10 +33,11 @@ const REQUEST_TIMEOUT_MS = 30_000;
  * Opens this node's replica of the metadata log. On a new node, this may block until the cluster's controllers are
  * reachable.
  * @param logDirs the usable log directories
+ * @param ignoresCase whether a disk of this node ignores the case of file names
  */
 export function openMetadata(
   { config, view, loggers, fs, livenessClock: clock, random, network, nodeConnections, onFatal }: BrokerPorts,
-  logDirs: readonly string[],
+  { logDirs, ignoresCase }: { readonly logDirs: readonly string[]; readonly ignoresCase: boolean },
   bound: readonly BoundListener[],
   { signal, startServing }: Pick<FirstStartPorts, 'signal' | 'startServing'>,
 ): Promise<MetadataNode> {
@@ -71,7 +72,7 @@ export function openMetadata(
     ...(clusterId === null ? {} : { clusterId }),
     firstStart: (directory) =>
       firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, startServing }),
-    config: view.controllerConfig,
+    config: { ...view.controllerConfig, diskIgnoresCase: ignoresCase },
     raftConfig: raftConfig(config),
     snapshotConfig: snapshotConfig(config),
     logSegments: { bytes: config.metadataLogSegmentBytes, ms: config.metadataLogSegmentMs },

@@ -216,7 +216,7 @@ export async function openNode(
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
   const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
-  const metadata = await openMetadata(ports, usableDirs, boundListeners, {
+  const metadata = await openMetadata(ports, { logDirs: usableDirs, ignoresCase: locked.ignoresCase }, boundListeners, {
     signal,
     startServing: async (self, clusterId) => {
       controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);

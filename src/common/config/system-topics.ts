@@ -43,6 +43,10 @@ const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTo
   [SCHEMAS_TOPIC, { content: 'the schemas that records refer to', requiredConfigs: COMPACTED }],
 ]);
 
+export function systemTopicNames(): Iterable<string> {
+  return SYSTEM_TOPICS.keys();
+}
+
 export function isInternalTopic(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.isInternal === true;
 }

@@ -17,6 +17,8 @@ export class DirectoryInUseError extends Error {
 export interface LockedDirectories {
   /** The directories that cannot be used because of a disk error, each mapped to its error. */
   readonly failed: ReadonlyMap<string, Error>;
+  /** Whether any of the directories is on a disk that ignores the case of file names. */
+  readonly ignoresCase: boolean;
   release(): Promise<void>;
 }
 
@@ -34,13 +36,16 @@ export async function lockDirectories(
 ): Promise<LockedDirectories> {
   const locks: FileLock[] = [];
   const failed = new Map<string, Error>();
+  let ignoresCase = false;
   const release = async (): Promise<void> => {
     for (const lock of locks.splice(0)) await lock.release();
   };
   for (const directory of new Set(directories)) {
     try {
       locks.push(await lockDirectory(directory, fs));
-      fs.startup.list(directory);
+      const twin = LOCK_FILE.toUpperCase();
+      const isListed = fs.startup.list(directory).some(({ name }) => name === twin);
+      if (!isListed && (await fs.exists(`${directory}/${twin}`))) ignoresCase = true;
     } catch (error) {
       if (!isFileSystemError(error)) {
         await release();
@@ -56,7 +61,7 @@ export async function lockDirectories(
       'the log directories are not locked against other processes; do not start a second broker on them',
     );
   }
-  return { failed, release };
+  return { failed, ignoresCase, release };
 }
 
 async function lockDirectory(directory: string, fs: FileSystem): Promise<FileLock> {

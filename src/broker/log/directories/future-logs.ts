@@ -96,7 +96,7 @@ export class FutureLogs {
     if (known?.home === home) return known.log;
     await this.end(topicPartition);
     if (current.home === home) return undefined;
-    await opener.checkVacant(topicPartition, home);
+    await opener.checkVacant(topicPartition, current.log.topicId, home);
     const directory = `${home.path}/${futureDirectoryName(topicPartition, uniqueId())}`;
     const location = { topicPartition, topicId: current.log.topicId, home, directory };
     await directories.orOffline(home, async () => {

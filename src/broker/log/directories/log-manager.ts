@@ -275,7 +275,7 @@ export class LogManager {
     }
     home.logCount++;
     const location = { topicPartition: tp, topicId, home };
-    await this.#opener.checkVacant(tp, home).catch((refusal: unknown) => {
+    await this.#opener.checkVacant(tp, topicId, home).catch((refusal: unknown) => {
       home.logCount--;
       throw refusal;
     });

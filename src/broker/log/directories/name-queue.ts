@@ -1,8 +1,15 @@
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { KeyedMutex } from '../../../common/async/mutex.ts';
 
-/** Ensures that operations that create or delete a log with the same name run one at a time. */
+/**
+ * Ensures that operations that create or delete a log with the same name run one at a time. Case is ignored, because
+ * the disk may ignore it.
+ */
 export class NameQueue extends KeyedMutex {
+  override run<T>(name: string, work: () => Promise<T>): Promise<T> {
+    return super.run(name.toLowerCase(), work);
+  }
+
   /**
    * Runs `work` for each name, at most `width` at a time. All names are locked immediately, so later work on them
    * waits. Rejects with the first error once all calls have settled.

@@ -23,7 +23,7 @@ import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
 import { defaultMinIsr, MIN_ISR } from './topic-configs.ts';
-import { CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
+import { CaseTwins, CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
 
@@ -45,10 +45,13 @@ export function createTopics(
   const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
   checkPartitionCount(once, ports.config);
   const existing = new CollidingNames(state.topicsByName);
+  const twins = ports.config.diskIgnoresCase ? new CaseTwins(state.topicsByName.keys()) : undefined;
   for (const topic of once) {
     try {
+      twins?.check(topic.name);
       const made = createTopic(state, ports, topic, directories, existing);
       admit?.(made.response.numPartitions);
+      twins?.add(topic.name);
       records.push(...made.records);
       response.push({ ...made.response, topicId: request.validateOnly ? ZERO_UUID : made.response.topicId });
     } catch (failure) {

@@ -1,6 +1,8 @@
 /** Validates topic names, using the same error messages as Kafka. */
+import { KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { systemTopicNames } from '../../../common/config/system-topics.ts';
 
 const MAX_NAME = 249;
 const LEGAL = /^[a-zA-Z0-9._-]+$/;
@@ -43,6 +45,31 @@ export class CollidingNames {
       return new Map(alike.map((other) => [other.replaceAll('.', '_'), other]));
     });
     return unified.get(name.replaceAll('.', '_'));
+  }
+}
+
+/** Rejects topics whose names differ only in case, because they would share a directory on a case-insensitive disk. */
+export class CaseTwins {
+  /** Topic names, keyed by their lower-case form. */
+  readonly #names = new Map<string, string>();
+
+  /** The names of the system topics are always taken, because these topics are created on first use. */
+  constructor(existing: Iterable<string>) {
+    for (const name of [...existing, METADATA_TOPIC, ...systemTopicNames()]) this.add(name);
+  }
+
+  add(name: string): void {
+    this.#names.set(name.toLowerCase(), name);
+  }
+
+  /** Throws INVALID_TOPIC_EXCEPTION if the name has a twin. */
+  check(name: string): void {
+    const twin = this.#names.get(name.toLowerCase()) ?? name;
+    if (twin === name) return;
+    throw new KafkaError(
+      'INVALID_TOPIC_EXCEPTION',
+      `Topic '${name}' collides with existing topic: ${twin}. The names differ only in case, and the log directory is on a case-insensitive disk. Use '${twin}', or choose another name.`,
+    );
   }
 }
 

@@ -47,8 +47,12 @@ export interface FileSystem {
   list(path: string): Promise<DirectoryEntry[]>;
   /** Creates a directory and its parents if necessary. */
   makeDirectory(path: string): Promise<void>;
+  /** Renames a file or directory. Open files stay usable, except one that is replaced, which may fail with ENOENT. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file, or a directory with its content. Does nothing if it does not exist. */
+  /**
+   * Removes a file, or a directory with its content. Does nothing if it does not exist. Operations on a removed file
+   * that is still open may fail with ENOENT.
+   */
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /**
@@ -147,6 +151,11 @@ export const PIECE_BYTES = 1024 * 1024;
 /** An open file. All reads and writes have an explicit position. */
 export interface File {
   readonly path: string;
+  /**
+   * True if a rename has closed the descriptor. The next asynchronous operation reopens it, and `writeSync` must not be
+   * called until then.
+   */
+  readonly isSuspended?: boolean;
   size(): Promise<number>;
   /** Reads up to `length` bytes into `buffer` at `bufferOffset`. Returns how many were read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number>;

@@ -6,6 +6,8 @@
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { sleep } from '../../async/sleep.ts';
+import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 import { DescriptorWait, descriptorLimit } from './descriptors.ts';
 import { loadSyncFileSystem } from './disk-flush.ts';
@@ -24,6 +26,7 @@ import type {
 } from './file-system.ts';
 import { loadMapFile, type MapFile } from './mapped-memory.ts';
 import { type Device, PageCache } from './page-cache.ts';
+import { PortableFileSystem, type SharingWaits } from './portable-file-system.ts';
 
 /** The maximum number of buffers for one writev (IOV_MAX on Linux and macOS). */
 const MAX_BUFFERS_PER_WRITE = 1024;
@@ -35,7 +38,23 @@ const MIN_MAP_BYTES = 4097;
 /** A scratch buffer for reads that only load a file into the page cache. */
 const warmUp = Buffer.allocUnsafeSlow(256 * 1024);
 
-export class NodeFileSystem implements FileSystem {
+/** The errors with which a Windows file system declines to flush a directory. */
+const NO_DIRECTORY_FLUSH: ReadonlySet<string | undefined> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EBUSY']);
+
+const SYSTEM_WAITS: SharingWaits = {
+  sleep: (ms) => sleep(new SystemClock(), ms),
+  block: (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+};
+
+export class NodeFileSystem extends PortableFileSystem {
+  /** @param usesMaps whether to memory-map sealed files on platforms that support it */
+  constructor({ usesMaps = true } = {}) {
+    // On other platforms, the error codes of a sharing violation mean that permission is denied.
+    super(new SystemCalls(usesMaps), process.platform === 'win32' ? SYSTEM_WAITS : undefined);
+  }
+}
+
+class SystemCalls implements FileSystem {
   readonly startup: StartupReads = nodeStartupReads;
   readonly maxDescriptors = descriptorLimit();
   #temporaries = 0;
@@ -44,8 +63,7 @@ export class NodeFileSystem implements FileSystem {
   readonly #usesMaps: boolean;
   readonly #descriptors = new DescriptorWait();
 
-  /** @param usesMaps whether to memory-map sealed files on platforms that support it */
-  constructor({ usesMaps = true } = {}) {
+  constructor(usesMaps: boolean) {
     this.#usesMaps = usesMaps;
   }
 
@@ -198,10 +216,14 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Windows cannot open directories, and does not need to flush them.
-    if (process.platform === 'win32') return;
-    const directory = await this.#openFile(path, fs.constants.O_RDONLY);
-    await directory.sync().finally(() => directory.close());
+    // Windows flushes a directory only through a handle with write access, and only on some file systems.
+    const isWindows = process.platform === 'win32';
+    try {
+      const directory = await this.#openFile(path, isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY);
+      await directory.sync().finally(() => directory.close());
+    } catch (error) {
+      if (!isWindows || !NO_DIRECTORY_FLUSH.has(codeOf(error))) throw error;
+    }
   }
 
   async diskFlusher(path: string): Promise<DiskFlusher | undefined> {
