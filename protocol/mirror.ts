@@ -3,7 +3,9 @@
  * Produce request that uses one of the special transactional IDs below. The request carries batches in their stored
  * form, and the first batch must start exactly at the log end offset.
  */
-import type { BatchView } from './records/batch.ts';
+
+import { KafkaError } from './errors.ts';
+import { BATCH_HEADER_BYTES, type BatchView } from './records/batch.ts';
 import { buildBatch } from './records/builder.ts';
 
 /** The mirror configs of a topic. */
@@ -67,6 +69,52 @@ export const MAX_APPEND_OFFSETS = 2 ** 31 - 1;
  */
 const MAX_APPEND_BYTES = 1024 ** 2;
 
+/**
+ * The highest offset that a mirror or restore accepts. Every 2^31 offsets need a segment of their own even if they hold
+ * no records, so this limits a partition to 512 such segments.
+ */
+const MAX_MIRRORED_OFFSET = 2 ** 40;
+/** Brokers decompress a message from before Kafka 0.11 on the event loop, whenever they need its base offset. */
+const MAX_LEGACY_BYTES = 2 * 1024 ** 2;
+/** A transaction marker has 78 bytes. */
+const MAX_CONTROL_BYTES = 1024;
+
+/** Thrown for data from a mirror's source or an archive that would cost a broker far more than its size suggests. */
+class UnsafeSourceError extends KafkaError {
+  constructor(what: string, options?: ErrorOptions) {
+    super('INVALID_RECORD', `refusing to copy ${what}`, options);
+  }
+}
+
+function checkOffset(offset: number): void {
+  if (offset <= MAX_MIRRORED_OFFSET) return;
+  throw new UnsafeSourceError(`offset ${offset}: the highest offset that can be mirrored or restored is 2^40`);
+}
+
+/**
+ * Checks a batch from a mirror's source or an archive. Call it before reading the base offset. Returns the number of
+ * bytes that a broker processes to append the batch.
+ * @throws INVALID_RECORD
+ */
+export function checkSourceBatch(batch: BatchView): number {
+  const { lastOffset, sizeInBytes, compression } = batch;
+  checkOffset(lastOffset);
+  if (batch.isControl && (compression !== 'none' || sizeInBytes > MAX_CONTROL_BYTES)) {
+    throw new UnsafeSourceError(`the marker at offset ${lastOffset}: it is compressed or has ${sizeInBytes} bytes`);
+  }
+  if (batch.magic >= 2 || compression === 'none') return sizeInBytes;
+  try {
+    const messages = batch.legacyMessages(MAX_LEGACY_BYTES);
+    return messages.reduce(
+      (sum, { key, value }) => sum + BATCH_HEADER_BYTES + (key?.length ?? 0) + (value?.length ?? 0),
+      0,
+    );
+  } catch (cause) {
+    if (!(cause instanceof KafkaError)) throw cause;
+    throw new UnsafeSourceError(`the legacy message at offset ${lastOffset}: ${cause.message}`, { cause });
+  }
+}
+
 export interface MirrorAppend {
   readonly records: Buffer;
   readonly baseOffset: number;
@@ -78,40 +126,49 @@ export interface MirrorAppend {
  * covered by empty batches like those that compaction leaves behind.
  * @param endOffset the log end offset; no batch may start below it
  * @param skipTo if the batches end before this offset, the log is padded up to it
+ * @throws INVALID_RECORD
  */
 export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
   let parts: Buffer[] = [];
-  let bytes = 0;
+  let [bytes, workBytes] = [0, 0];
   let [baseOffset, nextOffset] = [endOffset, endOffset];
   for (const part of withoutGaps(batches, endOffset, skipTo)) {
-    const isFull = bytes + part.records.length > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
+    const isFull = workBytes + part.workBytes > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
     if (isFull && parts.length > 0) {
       yield { records: join(parts, bytes), baseOffset, nextOffset };
-      [parts, bytes, baseOffset] = [[], 0, nextOffset];
+      [parts, bytes, workBytes, baseOffset] = [[], 0, 0, nextOffset];
     }
     parts.push(part.records);
     bytes += part.records.length;
+    workBytes += part.workBytes;
     ({ nextOffset } = part);
   }
   if (parts.length > 0) yield { records: join(parts, bytes), baseOffset, nextOffset };
 }
 
-function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<MirrorAppend> {
+interface Part extends MirrorAppend {
+  /** See `checkSourceBatch`. */
+  readonly workBytes: number;
+}
+
+function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<Part> {
   let offset = endOffset;
   for (const batch of batches) {
+    const workBytes = checkSourceBatch(batch);
     const { baseOffset, nextOffset } = batch;
     if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
-    yield { records: batch.bytes(), baseOffset, nextOffset };
+    yield { records: batch.bytes(), baseOffset, nextOffset, workBytes };
     offset = nextOffset;
   }
   yield* emptyBatches(offset, skipTo);
 }
 
-function* emptyBatches(from: number, to: number): Generator<MirrorAppend> {
+function* emptyBatches(from: number, to: number): Generator<Part> {
+  checkOffset(to);
   for (let baseOffset = from; baseOffset < to; baseOffset += MAX_APPEND_OFFSETS) {
     const nextOffset = Math.min(to, baseOffset + MAX_APPEND_OFFSETS);
     const records = buildBatch([], { baseOffset, lastOffsetDelta: nextOffset - baseOffset - 1 });
-    yield { records, baseOffset, nextOffset };
+    yield { records, baseOffset, nextOffset, workBytes: records.length };
   }
 }
 

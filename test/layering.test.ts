@@ -19,7 +19,7 @@ type ImportRules = Readonly<Record<string, readonly string[]>>;
 
 const shared = ['protocol', 'common'];
 const runtime = ['common/platform', 'common/collections', 'common/async'];
-const base = ['protocol', ...runtime];
+const base = ['protocol', ...runtime, 'common/records'];
 const configured = [...base, 'common/config', 'common/patterns'];
 const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
 const withHandlers = [
@@ -64,6 +64,7 @@ const folderRules: ImportRules = {
   'common/collections': runtime,
   'common/metrics': [],
   'common/patterns': runtime,
+  'common/records': base,
   'common/net': ['protocol/wire', ...runtime],
   'common/config': ['protocol', 'common/collections'],
   'common/security': configured,
@@ -149,6 +150,66 @@ const restrictedGlobals: Readonly<Record<string, readonly string[]>> = {
   randomInt: ['common/platform'],
 };
 
+/**
+ * A few kilobytes of compressed records can expand to gigabytes, so only `common/records` may decompress them (ADR
+ * 0125). These tables list the exceptions. Before you add a file, make sure that its reason holds.
+ */
+const decompressors = [
+  'protocol',
+  'common/records',
+  // Jobs of `common/records/decompression.ts`, and compaction: one batch at a time, in a worker thread.
+  ...['appends/prepare.ts', 'time-lookup.ts', 'compaction/batch-steps.ts'].map((file) => `broker/log/${file}`),
+  // Logs that only brokers write.
+  'broker/coordinator/runtime/load-partition.ts',
+  'broker/raft/logged-batch.ts',
+  'broker/scheduler/scheduler-shard.ts',
+  'broker/tier/metadata-topic.ts',
+  // Single values, each with a limit of its own.
+  'broker/metrics/client-metrics.ts',
+  'broker/tier/objects/segment-storage.ts',
+  'common/storage/manifest.ts',
+  'services/http/routes/console.ts',
+  // Code that never runs in a broker process.
+  'admin/backup',
+  'cli',
+];
+
+/** The files that fetch records. Each must pass them on fetch by fetch, or charge what it keeps to a `ScanBudget`. */
+const fetchers = [
+  'cli',
+  // One fetch per request, poll or page.
+  'client/groups/group-consumer.ts',
+  'client/groups/time-lag.ts',
+  'client/local/local-client.ts',
+  'client/partition-reader.ts',
+  'client/schemas-topic.ts',
+  'client/share/dead-letters.ts',
+  'client/share/retry-backlog.ts',
+  'embedded/cluster/cluster-link.ts',
+  'services/http/rest-proxy/v2/consumer-instance.ts',
+  'services/init/seed-records.ts',
+  // A `ScanBudget`.
+  'admin/copy/schemas.ts',
+  'client/share/dead-letter-log.ts',
+  'services/schema-registry/store/store.ts',
+];
+
+/** Exports that only the listed folders and files may import as values. `*` stands for all exports of a module. */
+const restrictedExports: readonly (readonly [module: string, names: readonly string[], users: readonly string[]])[] = [
+  ['protocol/records/batch.ts', ['records', 'recordBytes'], decompressors],
+  ['protocol/records/compression.ts', ['decompress'], decompressors],
+  ['protocol/records/legacy.ts', ['readLegacyMessages'], decompressors],
+  ['protocol/index.ts', ['*'], ['protocol', 'cli', 'index.ts']],
+  ['node:zlib', ['*'], decompressors],
+  ['src/common/records/excerpt.ts', ['uncompressedBatch'], decompressors],
+  ['src/client/fetch.ts', ['Fetcher'], fetchers],
+  ['src/client/partition-reader.ts', ['PartitionReader'], fetchers],
+  ['src/client/schemas-topic.ts', ['readFrom'], fetchers],
+  ['src/client/share/dead-letter-log.ts', ['readAt'], fetchers],
+  // A client in a broker needs the ports that move decompression off the event loop, which `openClient` supplies.
+  ['src/client/cluster.ts', ['Cluster'], ['client', 'cli', 'embedded/cluster', 'broker/peers/admin-client.ts']],
+];
+
 type Graph = ReadonlyMap<string, readonly string[]>;
 
 describe('layering', () => {
@@ -174,6 +235,33 @@ describe('layering', () => {
       restrictedGlobalUses(path, readFileSync(join(root, path), 'utf8')),
     );
     expect(found).toEqual([]);
+  });
+
+  test('records are decompressed and collected only within a budget', () => {
+    const found = [...graph.keys()].flatMap((path) =>
+      restrictedExportUses(path, readFileSync(join(root, path), 'utf8')),
+    );
+    expect(found).toEqual([]);
+  });
+
+  test('only the CLI runs backups and restores, which read archives without a budget', () => {
+    const users = [...graph].filter(([, imports]) => imports.some((path) => isIn(path, ['admin/backup'])));
+    expect(users.map(([path]) => path).filter((path) => !isIn(path, ['admin/backup', 'cli']))).toEqual([]);
+  });
+
+  test('the check detects reads without a budget, however they are imported', () => {
+    const planted = `
+      import { type BatchView, records as all } from '../../../protocol/records/batch.ts';
+      import * as codecs from '../../../protocol/records/compression.ts';
+      import type { Cluster } from '../../client/cluster.ts';
+      import { gunzipSync } from 'node:zlib';
+      export { Fetcher } from '../../client/fetch.ts';
+      const lazy = () => import('../../client/schemas-topic.ts');
+      batch.legacyMessages();
+    `;
+    const path = 'src/broker/mirroring/new.ts';
+    const names = ['records', 'decompress', 'node:zlib', 'Fetcher', 'readFrom', 'legacyMessages'];
+    expect(restrictedExportUses(path, planted)).toEqual(names.map((name) => `${path} uses ${name}`));
   });
 
   test('no object literal is spread into another, since that hides misspelled options from TypeScript', () => {
@@ -353,6 +441,31 @@ function restrictedModuleUses(graph: Graph): string[] {
       .filter((name) => isRestricted(path, restrictedModules[name.replace(/^node:/, '')]))
       .map((name) => `${path} imports ${name}`),
   );
+}
+
+function restrictedExportUses(path: string, source: string): string[] {
+  const { module } = parseSync(path, source);
+  // A namespace import, a dynamic import and `export *` give access to every export.
+  const imported = [
+    ...module.staticImports.flatMap(({ moduleRequest, entries }) =>
+      entries.filter(({ isType }) => !isType).map(({ importName }) => [moduleRequest.value, importName.name] as const),
+    ),
+    ...module.staticExports.flatMap(({ entries }) =>
+      entries.flatMap(({ isType, moduleRequest, importName }) =>
+        isType || moduleRequest === null ? [] : [[moduleRequest.value, importName.name] as const],
+      ),
+    ),
+    ...module.dynamicImports.map(
+      ({ moduleRequest: { start, end } }) => [source.slice(start + 1, end - 1), null] as const,
+    ),
+  ];
+  const used = imported.flatMap(([specifier, name]) =>
+    restrictedExports
+      .filter(([target, , users]) => target === resolve(path, specifier) && !isIn(path, users))
+      .flatMap(([target, names]) => (names[0] === '*' ? target : names.filter((each) => each === (name ?? each)))),
+  );
+  if (!isIn(path, decompressors)) used.push(...(source.match(/(?<=\.)legacyMessages|(?<=Module\(')node:zlib/g) ?? []));
+  return used.map((name) => `${path} uses ${name}`);
 }
 
 /** Returns the `restrictedGlobals` that a file uses, in source order and without duplicates. */

@@ -66,7 +66,8 @@ export { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from './record.ts';
 export class BatchView {
   readonly buffer: Buffer;
   readonly start: number;
-  #legacyMessages: readonly LegacyMessage[] | undefined;
+  /** Only a summary is cached, so that views of many compressed legacy messages do not hold all their content. */
+  #legacySummary: { readonly baseOffset: number; readonly count: number } | undefined;
 
   /** @param start the position in `buffer` at which the batch starts */
   constructor(buffer: Buffer, start = 0) {
@@ -81,7 +82,7 @@ export class BatchView {
   /** The offset of the first record. For a compressed legacy message, reading it requires decompressing the message. */
   get baseOffset(): number {
     if (this.magic >= 2 || this.compression === 'none') return readInt64(this.buffer, this.start);
-    return this.legacyMessages()[0]!.offset;
+    return this.#legacy().baseOffset;
   }
 
   get lastOffset(): number {
@@ -106,7 +107,7 @@ export class BatchView {
   /** The record count declared in the batch header. A wrong count is detected only when the records are read. */
   get count(): number {
     if (this.magic >= 2) return readInt32(this.buffer, this.start + COUNT);
-    return this.compression === 'none' ? 1 : this.legacyMessages().length;
+    return this.compression === 'none' ? 1 : this.#legacy().count;
   }
 
   get partitionLeaderEpoch(): number {
@@ -239,13 +240,16 @@ export class BatchView {
     writeInt32(this.buffer, this.#computeChecksum(), this.start + CRC);
   }
 
-  /**
-   * @internal Returns the inner messages of a compressed legacy message, or the message itself if it is uncompressed.
-   * The result is cached.
-   */
+  /** @internal Returns the inner messages of a compressed legacy message, or the message itself if it is uncompressed. */
   legacyMessages(maxDecompressedBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): readonly LegacyMessage[] {
-    this.#legacyMessages ??= readLegacyMessages(this.bytes(), maxDecompressedBytes);
-    return this.#legacyMessages;
+    const messages = readLegacyMessages(this.bytes(), maxDecompressedBytes);
+    this.#legacySummary = { baseOffset: messages[0]!.offset, count: messages.length };
+    return messages;
+  }
+
+  #legacy() {
+    if (this.#legacySummary === undefined) this.legacyMessages();
+    return this.#legacySummary!;
   }
 
   #computeChecksum(): number {

@@ -13,6 +13,7 @@ import type { Clock } from '../common/platform/clock.ts';
 import type { Network } from '../common/platform/network/network.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { Random } from '../common/platform/random.ts';
+import type { Excerpt } from '../common/records/excerpt.ts';
 import type { Address, ClientConfig, SaslCredentials } from './client-config.ts';
 import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
@@ -53,22 +54,9 @@ export interface ClientPorts {
   readonly throttles?: Throttles;
   /** Provides receive buffers for high-throughput connections. */
   readonly memory?: ReceivingMemory;
+  /** A larger response closes the connection. Default: 256 MiB. */
+  readonly maxResponseBytes?: number;
 }
-
-export interface ExcerptLimits {
-  readonly fromOffset: number;
-  readonly maxRecords: number;
-  readonly maxBytes: number;
-  /** The maximum size of a record. Larger records are rejected with MESSAGE_TOO_LARGE. */
-  readonly maxRecordBytes?: number;
-}
-
-/**
- * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
- * many records as the limits allow, but always at least one. The next read must start at the end offset of the returned
- * batch.
- */
-export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
 /** An API, as a pair of request and response schemas. */
 export type Api<Req extends Message, Res extends Message> = readonly [request: Req, response: Res];
@@ -137,7 +125,7 @@ export class BrokerConnection {
   static async open(
     address: Address,
     config: ConnectionConfig,
-    { clock, random, network = nodeNetwork, memory }: ClientPorts,
+    { clock, random, network = nodeNetwork, memory, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
     const socket = await ClientSocket.connect({
@@ -146,7 +134,7 @@ export class BrokerConnection {
       clock,
       network,
       connectTimeoutMs,
-      maxFrameBytes: MAX_RESPONSE_BYTES,
+      maxFrameBytes: maxResponseBytes,
       memory,
     });
     const connection = new BrokerConnection(address, socket, config, { clock, random });

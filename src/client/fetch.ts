@@ -7,11 +7,11 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
+import { Unpacker } from '../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
 import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
-import { Unpacker } from './unpacker.ts';
 
 /**
  * The client uses Fetch version 10, because later versions may also be served by followers (KIP-392). A former leader

@@ -13,8 +13,11 @@ import {
 
 /** The GS2 header (RFC 5802). This value specifies no channel binding and no authorization ID. */
 const GS2_HEADER = 'n,,';
-/** The maximum iteration count that this client accepts from a server. Kafka's own limit is lower. */
-const MAX_ITERATIONS = 1_000_000;
+/**
+ * The maximum iteration count that this client accepts from a server, four times Kafka's own limit. The hashing blocks
+ * the event loop, which is the broker's if the server is a mirror's source.
+ */
+const MAX_ITERATIONS = 65_536;
 
 /**
  * One SCRAM exchange: send `first`, then pass the server-first message to `final` and the server-final message to

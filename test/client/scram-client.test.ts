@@ -19,7 +19,7 @@ describe('SCRAM client', () => {
   test('rejects a server that does not know the password or returns the wrong nonce', () => {
     const client = new ScramClient('SCRAM-SHA-256', 'user', 'pencil', NONCE);
     expect(() => client.final(SERVER_FIRST.replace('r=rOpr', 'r=other'))).toThrow('nonce');
-    expect(() => client.final(SERVER_FIRST.replace('i=4096', 'i=999999999'))).toThrow('iteration count');
+    expect(() => client.final(SERVER_FIRST.replace('i=4096', 'i=1000000'))).toThrow('iteration count');
     client.final(SERVER_FIRST);
     expect(() => client.verify(SERVER_FINAL.replace('v=6', 'v=7'))).toThrow('invalid SCRAM server signature');
     expect(() => client.verify('e=other-error')).toThrow('rejected the authentication: other-error');

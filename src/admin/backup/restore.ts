@@ -19,7 +19,7 @@ import {
 import type { Store } from '../../common/storage/store.ts';
 import { addAcls, readAcls } from '../copy/acls.ts';
 import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
-import { addSchemas, readSchemas } from '../copy/schemas.ts';
+import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   checkMirrorSupport,
@@ -342,15 +342,13 @@ function offsetsAtCut(
 }
 
 async function schemaRecordsIn(scan: PartitionScan, signal: AbortSignal): Promise<SchemaRecord[]> {
-  const found: SchemaRecord[] = [];
+  const collector = new SchemaCollector(scan.source.topic);
   for await (const chunk of readBatches(scan.source, 0, () => {}, signal)) {
     for (const batch of chunk.flatMap((each) => scan.select(each) ?? [])) {
-      for (const { key, value } of batch.isControl ? [] : records(batch)) {
-        if (key !== null) found.push({ key: key.toString(), value: value?.toString() ?? null });
-      }
+      for (const record of batch.isControl ? [] : records(batch)) collector.add(record);
     }
   }
-  return found;
+  return collector.records;
 }
 
 async function copyRecords(

@@ -1,17 +1,41 @@
 /** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { Record } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { existing, listOffsets } from '../../client/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
+import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import { ScanBudget } from '../../common/records/scan-budget.ts';
 
 /**
  * The character limit for one batch. It keeps the batch below the default `max.message.bytes`, even if every character
  * takes three bytes to encode.
  */
 const BATCH_CHARS = 256 * 1024;
+/** A copy holds the records of both registries in memory, and a mirror does so in a broker. */
+const MAX_REGISTRY_BYTES = 64 * 1024 ** 2;
+
+/** Collects a registry's records. Throws MESSAGE_TOO_LARGE if they are too large to copy. */
+export class SchemaCollector {
+  readonly records: SchemaRecord[] = [];
+  readonly #budget: ScanBudget;
+
+  constructor(topic: string) {
+    this.#budget = new ScanBudget(topic, MAX_REGISTRY_BYTES, 'Compact that topic, or skip it with --no-schemas');
+  }
+
+  add(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
+    this.#budget.spend([record]);
+    const { key, value } = record;
+    // The registry ignores longer keys too, because they collide in a map.
+    if (key === null || key.length > MAX_KEY_LENGTH) return;
+    this.records.push({ key: key.toString(), value: value?.toString() ?? null });
+  }
+}
 
 /** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */
 export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Promise<SchemaRecord[]> {
@@ -53,30 +77,28 @@ async function readTopic(cluster: Cluster, topic: string) {
   if ((await existing(cluster, [place])).length === 0) return undefined;
   const offsetAt = async (timestamp: number) =>
     (await listOffsets(cluster, [place], timestamp)).get(partitionName(place))!;
-  const records: SchemaRecord[] = [];
+  const collector = new SchemaCollector(topic);
   let offset = await offsetAt(EARLIEST_TIMESTAMP);
   for (const end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
     const { messages, nextOffset } = await readFrom(cluster, place, offset);
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', `the leader of ${topic} is catching up`);
-    for (const { key, value } of messages) {
-      if (key !== null) records.push({ key: key.toString(), value: value?.toString() ?? null });
-    }
+    for (const message of messages) collector.add(message);
     offset = nextOffset;
   }
-  return { records, endOffset: offset };
+  return { records: collector.records, endOffset: offset };
 }
 
 function missingRecords(source: readonly SchemaRecord[], destination: readonly SchemaRecord[]): SchemaRecord[] {
   const local = latestValues(destination);
   const localIds = new Map([...local].flatMap(([key, value]) => schemaIn({ key, value }) ?? []).map(byId));
-  const history = new Set(source.map(({ key, value }) => `${key}\n${value}`));
+  const history = new Set(source.map(({ key, value }) => textKey(`${key}\n${value}`)));
   const missing: SchemaRecord[] = [];
   for (const [key, value] of latestValues(source)) {
     const current = local.get(key) ?? null;
     if (current === value) continue;
     // If this cluster's current value appears in the source's history, it came from an earlier copy and may be
     // overwritten.
-    const isCopy = current === null || history.has(`${key}\n${current}`);
+    const isCopy = current === null || history.has(textKey(`${key}\n${current}`));
     const schema = schemaIn({ key, value });
     if (schema !== undefined) {
       const sameVersion = schemaIn({ key, value: current });
@@ -119,10 +141,10 @@ function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
   try {
     const { keytype, subject, version } = JSON.parse(key);
     if (keytype !== 'SCHEMA' || value === null) return undefined;
-    const { id, schemaType, schema, references } = JSON.parse(value);
+    const { id, schemaType, schema, references } = Object(parseUntrustedJson(value));
     const context = /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
     const content = JSON.stringify([schemaType ?? 'AVRO', schema, references ?? []]);
-    return { subject, version, id: `${context}${id}`, content };
+    return { subject, version, id: textKey(`${context}${id}`), content };
   } catch {
     return undefined;
   }

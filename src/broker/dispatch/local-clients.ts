@@ -1,4 +1,4 @@
-import { BrokerConnection, type ClientPorts, type Excerpt } from '../../client/broker-connection.ts';
+import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
 import { Throttles } from '../../client/throttles.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -8,6 +8,7 @@ import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
+import type { Excerpt } from '../../common/records/excerpt.ts';
 import { ANONYMOUS, type Principal } from '../../common/security/principal.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { brokerHandlers } from '../handlers/table.ts';

@@ -1,10 +1,10 @@
 /** Defines the jobs that the log runs on worker threads, and how their errors are serialized. */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
+import { excerpt } from '../../common/records/excerpt.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
 import { preparation } from './appends/preparation.ts';
 import { compactionJob } from './compaction/compaction-job.ts';
-import { excerpt } from './excerpt.ts';
 import { timeLookup } from './time-lookup.ts';
 
 export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job] as const;

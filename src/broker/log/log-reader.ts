@@ -5,7 +5,7 @@ import { isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
-import { runElsewhere, tryHere } from './decompression.ts';
+import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';

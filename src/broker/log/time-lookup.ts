@@ -2,7 +2,7 @@
 import { allBatches, type BatchView, recordBytes, records } from '../../../protocol/records/batch.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { decompression } from './decompression.ts';
+import { decompression } from '../../common/records/decompression.ts';
 import { checkRecordSizes } from './record-sizes.ts';
 
 export interface FoundRecord {

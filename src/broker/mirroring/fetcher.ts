@@ -21,6 +21,7 @@ import { alterConfigs } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -40,6 +41,8 @@ const MAX_BACKOFF_MS = 2_000;
 /** The last Fetch version that identifies topics by name, for sources without topic IDs. */
 const FETCH_BY_NAME_VERSION = 12;
 const MAX_ERROR_CHARS = 1_000;
+/** The source decides how many brokers it has, so this limits how many of their responses are in memory. */
+const MAX_CONCURRENT_FETCHES = 6;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
 
@@ -66,6 +69,7 @@ export class MirrorFetcher {
   /** The IDs of the source brokers for which a fetch loop is running. */
   readonly #fetching = new Set<number>();
   readonly #closing = new AbortController();
+  readonly #permits = new Semaphore(() => MAX_CONCURRENT_FETCHES);
   #isLookingUp = false;
   /** The number of leader lookups since the last fetch that succeeded for all of its partitions. */
   #retries = 0;
@@ -175,7 +179,8 @@ export class MirrorFetcher {
       const copies = [...led.splice(round % led.length), ...led];
       for (const copy of copies) copy.isBusy = true;
       try {
-        await this.#fetch(await this.#source.broker(leaderId), copies);
+        const link = await this.#source.broker(leaderId);
+        await this.#permits.run(this.#closing.signal, () => this.#fetch(link, copies));
       } catch (failure) {
         for (const copy of copies) copy.interrupt(reasonOf(failure));
       }
@@ -210,6 +215,7 @@ export class MirrorFetcher {
       for (const each of partitions) responses.set(`${topic || topicId} ${each.partitionIndex}`, each);
     }
     this.#count([...responses.values()].reduce((sum, { records }) => sum + (records?.length ?? 0), 0));
+    const slices = this.#ports.scheduler.slices().begin();
     for (const [copy, { fetchOffset }] of requested) {
       const { topic, partition } = copy.partition.topicPartition;
       const found = responses.get(`${topic} ${partition}`) ?? responses.get(`${copy.sourceTopicId} ${partition}`);
@@ -220,6 +226,7 @@ export class MirrorFetcher {
           continue;
         }
         throwIfFailed(found, `Fetch for ${copy.partition.name} from the source`);
+        if (slices.isOver) await slices.pause();
         await copy.take(fetchOffset, found);
       } catch (failure) {
         copy.interrupt(reasonOf(failure));

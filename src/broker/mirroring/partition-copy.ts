@@ -3,15 +3,22 @@
  * offset, so a new leader resumes without any stored state.
  */
 
-import { mirrorAppends } from '../../../protocol/mirror.ts';
-import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import { checkSourceBatch, MAX_APPEND_OFFSETS, mirrorAppends } from '../../../protocol/mirror.ts';
+import { allBatches, type BatchView, batches as batchesIn } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { abortMarkers, adoptBatch } from '../log/appends/mirror-batches.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { Partition } from '../replication/partition.ts';
+
+/** The limits for the batches that are taken from one response for one partition. The rest is fetched again. */
+const MAX_BATCHES = 10_000;
+const MAX_WORK_BYTES = 4 * 1024 ** 2;
+/** The pause after an append that needs a segment only for its offsets, so that a source cannot flood the disk with files. */
+const SEGMENT_PAUSE_MS = 100;
 
 export interface SourceLeader {
   readonly id: number;
@@ -132,12 +139,16 @@ export class PartitionCopy {
     else this.doubt(this.#truncated(`it ends before offset ${fetchOffset}`));
   }
 
-  /** Appends the batches of a Fetch response. Resolves when they are written, which is before they are committed. */
+  /**
+   * Appends the batches of a Fetch response. Resolves when they are written, which is before they are committed.
+   * @throws INVALID_RECORD if they are unsafe to store
+   */
   async take(fetchOffset: number, { records, highWatermark, logStartOffset }: Fetched): Promise<void> {
     const { partition } = this;
     const endOffset = partition.log.logEndOffset;
     if (highWatermark < endOffset) return this.doubt(this.#truncated(`it ends at offset ${highWatermark}`));
-    const batches = [...verifiedBatches(records ?? Buffer.alloc(0), `${partition.name} of the source`, fetchOffset)];
+    const taken = affordablePrefix(records ?? Buffer.alloc(0));
+    const batches = [...verifiedBatches(taken, `${partition.name} of the source`, fetchOffset)];
     if (batches[0] !== undefined && batches[0].baseOffset < endOffset) {
       if (!(await this.#isLastBatch(batches.shift()!, endOffset))) {
         this.failure = this.#truncated(`it has other records at offset ${endOffset - 1}`);
@@ -152,7 +163,9 @@ export class PartitionCopy {
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
     const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
     for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
+      if (!this.isCurrent) return;
       await this.append(append.records);
+      if (append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4) await sleep(this.#clock, SEGMENT_PAUSE_MS);
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
@@ -207,4 +220,14 @@ export class PartitionCopy {
     const { name, log } = this.partition;
     return `the source has truncated ${name}: ${how}, but offsets up to ${log.logEndOffset - 1} were mirrored`;
   }
+}
+
+/** Returns as many of the batches as can be checked and appended without holding up the event loop. */
+function affordablePrefix(records: Buffer): Buffer {
+  let [count, workBytes] = [0, 0];
+  for (const batch of batchesIn(records)) {
+    if (count++ === MAX_BATCHES || workBytes >= MAX_WORK_BYTES) return records.subarray(0, batch.start);
+    workBytes += checkSourceBatch(batch);
+  }
+  return records;
 }

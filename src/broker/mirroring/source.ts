@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
 import { type ClientConfig, clientConfig } from '../../client/client-config.ts';
-import { Cluster } from '../../client/cluster.ts';
 import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { parsePropertiesFile } from '../config/sources/properties-file.ts';
+import { openClient } from '../peers/admin-client.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 
 /**
@@ -13,7 +13,7 @@ import type { MirrorPorts, MirrorSource } from './ports.ts';
  * visible to any client that is allowed to describe the mirror.
  */
 export async function openSource(ports: MirrorPorts, name: string, text: string): Promise<MirrorSource | Error> {
-  const { clock, random, network, config } = ports;
+  const { config } = ports;
   try {
     const definition = parseDefinition(text);
     const directory = config.samsaMirrorConfigDir;
@@ -21,7 +21,7 @@ export async function openSource(ports: MirrorPorts, name: string, text: string)
       ? await configFromFile(ports, directory, name, definition.properties['bootstrap.servers'])
       : sourceConfig(definition);
     if (!directory && !config.authorizerClassName) checkUnprivileged(client);
-    return { definition, cluster: new Cluster(client, { clock, random, network }) };
+    return { definition, cluster: openClient(ports, client) };
   } catch (cause) {
     return new Error(`broker ${config.nodeId} cannot run the mirror: ${reasonOf(cause)}`);
   }

@@ -1,7 +1,7 @@
 /** Wires the share partitions to the rest of the broker. */
 
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
-import { excerptsBy } from '../log/excerpt.ts';
+import { excerptsBy } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { brokerProducer } from '../peers/broker-producer.ts';

@@ -2,14 +2,34 @@
  * Helpers for cluster-wide background tasks, which one broker performs by acting as an ordinary Kafka client (ADR
  * 0062).
  */
-import { clientConfig } from '../../client/client-config.ts';
+import { type ClientConfig, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
+import { type Excerpt, excerptsBy } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 
+/** The limits for what a server can make a broker hold. A mirror fetches at most 16 MiB, but always a whole batch. */
+const MAX_RESPONSE_BYTES = 64 * 1024 ** 2;
+const MAX_RECORD_BYTES = 8 * 1024 ** 2;
+
+/** Opens a Kafka client that runs in the broker. It decompresses in worker threads, and shares the event loop. */
+export function openClient(
+  { clock, random, network, scheduler, executor }: BrokerPorts,
+  config: ClientConfig,
+  open?: ConstructorParameters<typeof Cluster>[2],
+): Cluster {
+  const excerpts = excerptsBy(executor);
+  const excerpt: Excerpt = (batch, limits) => excerpts(batch, { ...limits, maxRecordBytes: MAX_RECORD_BYTES });
+  return new Cluster(
+    config,
+    { clock, random, network, scheduler, excerpt, maxResponseBytes: MAX_RESPONSE_BYTES },
+    open,
+  );
+}
+
 /** Opens a Kafka client that connects to this broker's own cluster, using the inter-broker listener and credentials. */
 export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, purpose: string): Cluster {
-  const { config, nodeConnections, clock, random, network } = ports;
+  const { config, nodeConnections } = ports;
   const { nodeId, interBrokerListenerName: listener } = config;
   const settings = {
     ...clientConfig(new Map(), () => ''),
@@ -17,11 +37,7 @@ export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, 
     bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
   };
   const { clientId, requestTimeoutMs } = settings;
-  return new Cluster(
-    settings,
-    { clock, random, network },
-    nodeConnections.to(listener, { clientId, requestTimeoutMs }),
-  );
+  return openClient(ports, settings, nodeConnections.to(listener, { clientId, requestTimeoutMs }));
 }
 
 /**

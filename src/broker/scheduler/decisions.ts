@@ -1,8 +1,9 @@
 /** Converts requests to schedule or cancel messages into records for the scheduler's log. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BatchView, records } from '../../../protocol/records/batch.ts';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
+import { inlineRecords } from '../../common/records/inline.ts';
 import type { Decision } from '../coordinator/runtime/decision.ts';
 import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import type { Payload, Receipt, SchedulerRecord, SchedulerRequest } from './records.ts';
@@ -47,7 +48,7 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
   const decided: SchedulerRecord[] = [];
   let storedCount = 0;
   let batchBytes = 0;
-  for (const { key, value, headers } of records(batch)) {
+  for (const { key, value, headers } of inlineRecords(batch)) {
     const id = firstId + storedCount++;
     if (storedCount <= skipped) continue;
     const { isDelay, ms } = scheduleOf(headers);

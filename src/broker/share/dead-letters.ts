@@ -8,20 +8,15 @@ import {
   TIMESTAMP_HEADER,
 } from '../../../protocol/dead-letters.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import {
-  allBatches,
-  BATCH_HEADER_BYTES,
-  type NewRecord,
-  type Record,
-  records,
-} from '../../../protocol/records/batch.ts';
+import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { ExcerptLimits } from '../log/excerpt.ts';
+import type { Excerpt } from '../../common/records/excerpt.ts';
+import { inlineRecords } from '../../common/records/inline.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import { THIS_BROKER } from '../replication/fetch-memory.ts';
@@ -53,8 +48,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly image: () => MetadataImage;
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
-  /** Extracts a subset of the records in a batch. See the `excerpt` function. */
-  readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
+  readonly excerpt: Excerpt;
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
    */
@@ -215,17 +209,14 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
     // corruption.
     if (batch === undefined || !batch.isValid()) return none(offset + 1);
     if (batch.isControl) return none(batch.nextOffset);
-    const copy =
-      batch.magic < 2
-        ? batch.bytes()
-        : await ports.excerpt(batch.bytes(), {
-            fromOffset: fetchOffset,
-            maxRecords: MAX_LETTERS,
-            maxBytes: MAX_BYTES,
-          });
+    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
+    const copy = await ports.excerpt(batch.bytes(), limits);
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
-    return { byOffset: new Map(Array.from(records(part), (each) => [each.offset, each])), nextOffset: part.nextOffset };
+    return {
+      byOffset: new Map(Array.from(inlineRecords(part), (each) => [each.offset, each])),
+      nextOffset: part.nextOffset,
+    };
   } catch (error) {
     if (error instanceof KafkaError) return none(offset + 1);
     throw error;

@@ -2,16 +2,9 @@
  * Extracts the acquired records from ShareFetch batches, which may also contain records acquired by other consumers.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  type BatchView,
-  batches,
-  type Record,
-  recordBytes,
-  records,
-  recordsIn,
-} from '../../../protocol/records/batch.ts';
-import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import type { Unpacker } from '../unpacker.ts';
+import { batches, type Record } from '../../../protocol/records/batch.ts';
+import { inlineRecordsFrom } from '../../common/records/inline.ts';
+import type { Unpacker } from '../../common/records/unpacker.ts';
 
 /** The maximum number of bytes decompressed in one step. */
 const EXCERPT_BYTES = 1024 * 1024;
@@ -60,7 +53,8 @@ export async function recordsAt(
         next++;
         continue;
       }
-      for (const record of recordsFrom(part, fromOffset)) {
+      // The broker sends the whole batch even if only one of its records was acquired.
+      for (const record of inlineRecordsFrom(part, fromOffset)) {
         skipTo(record.offset);
         if (next === offsets.length) break;
         if (offsets[next] === record.offset) found.set(record.offset, record);
@@ -70,17 +64,4 @@ export async function recordsAt(
   }
   skipTo(Number.POSITIVE_INFINITY);
   return { found, count: offsets.length };
-}
-
-/**
- * Returns a batch's records starting at `fromOffset`. Earlier records are skipped without being decoded, because the
- * broker sends the whole batch even if only one of its records was acquired.
- */
-function recordsFrom(batch: BatchView, fromOffset: number): Iterable<Record> {
-  if (batch.magic < 2 || batch.count === 0 || batch.baseOffset >= fromOffset) return records(batch);
-  const body = recordBytes(batch);
-  const cursor = new RecordCursor(batch, body);
-  const fromDelta = fromOffset - batch.baseOffset;
-  while (cursor.next()) if (cursor.offsetDelta >= fromDelta) break;
-  return recordsIn(batch, () => body.subarray(cursor.start), batch.count - cursor.index);
 }

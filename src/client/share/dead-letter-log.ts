@@ -6,6 +6,7 @@ import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../
 import { DLQ_HEADER_PREFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { ScanBudget } from '../../common/records/scan-budget.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -20,6 +21,10 @@ import { CONFIG_OF } from './queue-settings.ts';
  * transaction size.
  */
 const CHUNK_MESSAGES = 500;
+/** Compaction keeps the topic of resolved dead letters far smaller than this. */
+const MAX_RESOLVED_BYTES = 64 * 1024 ** 2;
+const RESOLVED_READ_BYTES = 4 * 1024 ** 2;
+const DELETE_ADVICE = 'If you delete that topic, resolved dead letters are listed again';
 
 export interface DeadLetterLog {
   readonly queue: string;
@@ -117,12 +122,19 @@ export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: re
  */
 export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUpdate = false): Promise<Offsets> {
   const state = { topic: resolvedTopicOf(log), partition: 0 };
-  const values = new Map<string, Buffer | null>();
+  // Keep only this queue's keys: anyone who may write to the topic chooses the others.
+  const values = new Map<string, Buffer | null>(log.bounds.map((_, partition) => [keyOf(log, partition), null]));
+  const budget = new ScanBudget(state.topic, MAX_RESOLVED_BYTES, DELETE_ADVICE);
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
     for (let offset = start; offset < end; ) {
-      const read = await readAt(cluster, { ...state, offset }, { isolation: 'read_committed' });
-      for (const { key, value } of read.messages) values.set(String(key), value);
+      const read = await readAt(
+        cluster,
+        { ...state, offset },
+        { isolation: 'read_committed', maxBytes: RESOLVED_READ_BYTES },
+      );
+      budget.spend(read.messages);
+      for (const { key, value } of read.messages) if (values.has(String(key))) values.set(String(key), value);
       offset = read.nextOffset;
     }
   }
@@ -138,8 +150,7 @@ function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
   } catch (failure) {
     cause = failure;
   }
-  const sentence = `${topic} has an invalid record. If you delete that topic, resolved dead letters are listed again`;
-  throw new KafkaError('INVALID_RECORD', sentence, { cause });
+  throw new KafkaError('INVALID_RECORD', `${topic} has an invalid record. ${DELETE_ADVICE}`, { cause });
 }
 
 /**

@@ -14,10 +14,10 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopicId, partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { Unpacker } from '../../common/records/unpacker.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
-import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 

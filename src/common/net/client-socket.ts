@@ -90,6 +90,7 @@ export class ClientSocket implements Receiver {
   readonly #waiting: Waiting[] = [];
   readonly #closeCallbacks: ((failure: ConnectionError) => void)[] = [];
   #failure: ConnectionError | undefined;
+  #hasResponded = false;
 
   private constructor(socket: Socket, peer: string, maxFrameBytes: number, memory: ReceivingMemory | undefined) {
     this.#socket = socket;
@@ -192,9 +193,14 @@ export class ClientSocket implements Receiver {
       for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
         const waiting = this.#waiting.shift();
         if (waiting === undefined) throw new Error('received a response with no pending request');
+        this.#hasResponded = true;
         waiting.resolve(frame);
       }
     } catch (cause) {
+      if (this.#hasResponded) {
+        this.#end(new ConnectionError(`${this.#peer} sent an invalid response`, { cause }));
+        return;
+      }
       const received = Buffer.from(buffer.subarray(0, Math.min(bytes, MAX_RECEIVED_BYTES)));
       this.#end(new ConnectionError(`${this.#peer} does not speak Kafka's protocol`, { cause, received }));
     }

@@ -1,9 +1,10 @@
 /** Encodes and decodes messages with schemas. The registry is loaded lazily by the first message that needs it. */
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { batches, records } from '../../../protocol/records/batch.ts';
+import { batches } from '../../../protocol/records/batch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import { inlineRecords } from '../../common/records/inline.ts';
 import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../schema-registry/wire.ts';
 import type { HttpContext } from './context.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
@@ -52,7 +53,7 @@ export function decoding(reader: MessageReader, request: FastifyRequest, context
  */
 function hasSchemas(bytes: Buffer): boolean {
   for (const batch of batches(bytes)) {
-    for (const record of batch.isControl ? [] : records(batch)) {
+    for (const record of batch.isControl ? [] : inlineRecords(batch)) {
       if (mayHaveSchema(record)) return true;
       if (record.value !== null) break;
     }

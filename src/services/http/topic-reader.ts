@@ -6,8 +6,8 @@ import type { FetchedPartition, FetchOptions } from '../../client/fetch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { Isolation } from '../../client/offsets.ts';
-import { tooLarge } from '../../client/unpacker.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import { tooLarge } from '../../common/records/unpacker.ts';
 import { formatOffsets, parseOffsets } from './offset-vector.ts';
 
 export interface TopicReaderOptions {

@@ -2,8 +2,8 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
-import { excerptsBy } from '../../../src/broker/log/excerpt.ts';
 import type { Executor, Job, RunOptions } from '../../../src/common/platform/workers/executor.ts';
+import { excerptsBy } from '../../../src/common/records/excerpt.ts';
 import { append, NOW, openLog } from './fixture.ts';
 
 /** An executor that runs each job immediately, and records where the caller asked for it to run. */

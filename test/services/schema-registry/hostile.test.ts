@@ -1,5 +1,8 @@
 /** Tests malicious requests, schemas and values, as well as values that are easily corrupted during conversion. */
 import { expect, test } from 'vitest';
+import { expandingBatch } from '../../fuzz/corpus/sources.ts';
+import * as api from '../../support/apis.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
 import { avro, jsonSchema, proto, registryAt, sharedRegistry } from './support.ts';
 
 const { broker, ask } = await sharedRegistry();
@@ -100,4 +103,12 @@ test.each([
   await register('a', proto(text));
   await produce('{"__proto__":{"polluted":1},"constructor":{"__proto__":{}}}');
   expect('polluted' in {}).toBe(false);
+});
+
+test('records that are produced to the topic directly cannot make the registry exhaust the memory', async () => {
+  await register('a', avro(['id']));
+  const records = expandingBatch({ value: Buffer.alloc(4_000_000) }, 4);
+  const topicData = [{ name: '_schemas', partitionData: [{ index: 0, records }] }];
+  for (let i = 0; i < 9; i++) await broker.client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+  expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
 });

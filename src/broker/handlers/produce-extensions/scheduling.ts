@@ -1,8 +1,9 @@
 /** Handling of scheduled records in Produce requests (ADR 0098). */
 import { clusterForbidden } from '../../../../protocol/acls.ts';
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, BatchView, records } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
+import { inlineRecords } from '../../../common/records/inline.ts';
 import { validateForLeader } from '../../log/appends/batch-validator.ts';
 import { checkRecords } from '../../log/appends/record-check.ts';
 import { splitScheduled } from '../../log/appends/scheduled-records.ts';
@@ -47,7 +48,7 @@ export async function serveBroker(
 ): Promise<SchedulerResponse> {
   if (!mayActAsNode(broker, context)) throw clusterForbidden();
   const batch = new BatchView(bytes);
-  const [record] = batch.compression === 'none' && batch.count === 1 && batch.isValid() ? records(batch) : [];
+  const [record] = batch.compression === 'none' && batch.count === 1 && batch.isValid() ? inlineRecords(batch) : [];
   if (!record?.value) throw new KafkaError('CORRUPT_MESSAGE', 'the scheduler request is corrupt');
   return broker.messageScheduler.handle(partition, decodeRequest(record.value));
 }
@@ -148,7 +149,7 @@ function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }
 
 function cancelledIdOf(batch: BatchView): number | undefined {
   if (batch.count !== 1 || batch.sizeInBytes > MAX_CANCEL_BYTES) return undefined;
-  const [record] = records(batch);
+  const [record] = inlineRecords(batch);
   // A record is a cancellation only if the cancel header is its only header. A scheduled record, such as the retry of
   // another user's message, may also carry a cancel header.
   const [header, second] = record!.headers;

@@ -8,7 +8,7 @@ import { allBatches } from '../../../../protocol/records/batch.ts';
 import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
-import { decompression, runElsewhere, tryHere } from '../decompression.ts';
+import { decompression, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
 import { type PrepareRules, prepare, workOn } from './prepare.ts';
 

@@ -1,9 +1,10 @@
 /** Validates a producer's batches before the leader appends them, like Kafka's `ProducerAppendInfo`. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { type BatchView, records } from '../../../../protocol/records/batch.ts';
+import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
 import { NO_SEQUENCE } from '../../../../protocol/records/record.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { inlineRecords } from '../../../common/records/inline.ts';
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
 import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
@@ -180,6 +181,6 @@ function findRepeated(entry: ProducerEntry, batch: BatchView, offset: number): P
 
 /** Returns the transaction marker in a control batch, or `undefined` if compaction has removed the batch's record. */
 export function readMarker(batch: BatchView): EndTxnMarker | undefined {
-  const first = records(batch).next();
+  const first = inlineRecords(batch).next();
   return first.done === true ? undefined : readEndTxnMarker(first.value);
 }

@@ -1,10 +1,11 @@
 /** Takes the records with a schedule header out of a client batch, so that they never reach the log (ADR 0098). */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, BatchView, type RecordHeader, records } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, type RecordHeader } from '../../../../protocol/records/batch.ts';
 import { withCodec } from '../../../../protocol/records/builder.ts';
 import { COUNT } from '../../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/scheduling.ts';
+import { inlineRecords } from '../../../common/records/inline.ts';
 import type { LogConfig } from '../log-config.ts';
 import { InvalidRecordError } from './invalid-record-error.ts';
 
@@ -98,7 +99,7 @@ function withRecords(batch: BatchView, parts: readonly Buffer[], count: number):
 }
 
 function checkHeaders(scheduled: BatchView): void {
-  for (const { offset, headers } of records(scheduled)) {
+  for (const { offset, headers } of inlineRecords(scheduled)) {
     try {
       scheduleOf(headers);
     } catch (failure) {

@@ -2,9 +2,10 @@
  * Tracks transactions while compaction scans a log in offset order. It determines which records were aborted, and which
  * markers belong to transactions with no remaining records. Equivalent to Kafka's `CleanedTransactionMetadata`.
  */
-import { type BatchView, records } from '../../../../protocol/records/batch.ts';
+import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
+import { inlineRecords } from '../../../common/records/inline.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 
 interface Aborted {
@@ -50,7 +51,7 @@ export class TransactionTracker {
   }
 
   #passControl(batch: BatchView): boolean {
-    const first = records(batch).next();
+    const first = inlineRecords(batch).next();
     // The control batch is empty because an earlier compaction removed its marker.
     if (first.done === true) return true;
     const type = controlType(first.value);

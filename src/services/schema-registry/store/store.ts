@@ -12,6 +12,7 @@ import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { ScanBudget } from '../../../common/records/scan-budget.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
 import { awaitTopicPropagation, checkCompacted, topicIdOf } from './topic.ts';
@@ -28,9 +29,13 @@ export interface Decision<T> {
   readonly result: T;
 }
 
+/** Every broker holds the registry in memory, and whoever may register schemas can also produce to its topic. */
+const MAX_TOPIC_BYTES = 128 * 1024 ** 2;
+
 interface Copy {
   readonly topicId: string;
   readonly state: RegistryState;
+  readonly budget: ScanBudget;
   /** The next offset to read from the topic. It is always the start of a record batch. */
   offset: number;
   /** Whether the topic has already been verified to be compacted. */
@@ -136,6 +141,8 @@ export class SchemaStore {
       // tombstones, so discard the in-memory copy.
       if (!(await this.#readMore(cluster, copy, false))) this.#drop(copy);
     } catch (failure) {
+      // Load the topic again, because compaction may have removed many of the records that the budget has counted.
+      if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE') return this.#drop(copy);
       if (!(failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE')) throw failure;
       this.#drop(copy);
       throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
@@ -151,7 +158,9 @@ export class SchemaStore {
     if (this.#loading !== undefined) return void (await this.#loading);
     const load = async (): Promise<void> => {
       const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
-      const copy = { topicId, state: new RegistryState(), offset, isChecked: false };
+      const advice = 'Write tombstones for the records that are not needed, and wait for compaction';
+      const budget = new ScanBudget(this.#place.topic, MAX_TOPIC_BYTES, advice);
+      const copy = { topicId, state: new RegistryState(), budget, offset, isChecked: false };
       while (copy.offset < end) await this.#readMore(cluster, copy, true);
       this.#copy = copy;
     };
@@ -174,6 +183,7 @@ export class SchemaStore {
     // A concurrent caller has already applied these records.
     if (copy.offset !== offset) return true;
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
+    copy.budget.spend(messages);
     for (const { key, value, timestamp } of messages) {
       if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null }, timestamp);
     }

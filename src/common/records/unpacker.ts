@@ -1,21 +1,18 @@
 /**
- * Extracts records from fetched batches for all in-process reads: HTTP, WebSockets, queues and the embedded API. Each
- * read has a single memory budget for all its partitions, and yields to the event loop periodically (ADR 0064).
+ * Extracts records from fetched batches for all of Samsa's clients: HTTP, WebSockets, queues, mirrors, the embedded API
+ * and the CLI. Each read has a single memory budget for all its partitions, and yields to the event loop periodically
+ * (ADR 0064).
  */
-import { KafkaError } from '../../protocol/errors.ts';
-import { BatchView, batches } from '../../protocol/records/batch.ts';
-import { withCodec } from '../../protocol/records/builder.ts';
-import { COUNT } from '../../protocol/records/layout.ts';
-import { RecordCursor } from '../../protocol/records/record-cursor.ts';
-import type { Slices } from '../common/async/scheduler.ts';
-import { runToEnd } from '../common/platform/workers/executor.ts';
-import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { BatchView, batches } from '../../../protocol/records/batch.ts';
+import { withCodec } from '../../../protocol/records/builder.ts';
+import { COUNT } from '../../../protocol/records/layout.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
+import type { Scheduler, Slices } from '../async/scheduler.ts';
+import { runToEnd } from '../platform/workers/executor.ts';
+import { type Excerpt, type ExcerptLimits, uncompressedBatch } from './excerpt.ts';
+import { OBJECT_BYTES } from './scan-budget.ts';
 
-/**
- * The number of bytes charged to the memory budget for each record or header object. These objects need far more memory
- * than their encoded form, which can be as small as two bytes.
- */
-const OBJECT_BYTES = 64;
 /** An uncompressed batch up to this size is read in full, without first extracting the requested records from it. */
 const HARMLESS_BYTES = 16 * 1024;
 /**
@@ -24,14 +21,19 @@ const HARMLESS_BYTES = 16 * 1024;
  */
 const MAX_TOO_LARGE = 4;
 
+interface UnpackerPorts {
+  readonly excerpt?: Excerpt;
+  readonly scheduler?: Scheduler;
+}
+
 export class Unpacker {
   readonly #excerpt: Excerpt | undefined;
   readonly #slices: Slices | undefined;
   readonly #budgetBytes: number;
   #spentBytes = 0;
 
-  /** Without `ports.excerpt`, as in the CLI, batches are passed through unchanged and the budget is unlimited. */
-  constructor({ excerpt, scheduler }: Pick<ClientPorts, 'excerpt' | 'scheduler'>, budgetBytes: number) {
+  /** Without `ports.excerpt`, as in the CLI, whole batches are decompressed on the current thread. */
+  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number) {
     this.#excerpt = excerpt;
     this.#slices = scheduler?.slices().begin();
     this.#budgetBytes = budgetBytes;
@@ -49,18 +51,23 @@ export class Unpacker {
    */
   async part(batch: BatchView, wanted: ExcerptLimits): Promise<BatchView | KafkaError> {
     if (this.#slices?.isOver) await this.#slices.pause();
-    if (this.#excerpt === undefined || batch.magic < 2) return batch;
-    const isWanted = batch.baseOffset >= wanted.fromOffset && batch.count <= wanted.maxRecords;
-    const isHarmless = isWanted && batch.compression === 'none' && batch.sizeInBytes <= HARMLESS_BYTES;
-    const taken = isHarmless ? undefined : await this.#excerpt(batch.bytes(), wanted).catch(tooLarge);
-    if (taken instanceof KafkaError) {
+    const part = await this.#take(batch, wanted);
+    if (part instanceof KafkaError) {
       this.#spentBytes += this.#budgetBytes / MAX_TOO_LARGE;
-      return taken;
+      return part;
     }
-    const part = taken === undefined ? batch : new BatchView(taken);
     this.#spentBytes += part.sizeInBytes;
     for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * OBJECT_BYTES;
     return part;
+  }
+
+  #take(batch: BatchView, wanted: ExcerptLimits): BatchView | Promise<BatchView | KafkaError> {
+    if (this.#excerpt === undefined) return uncompressedBatch(batch);
+    const isHarmless = batch.compression === 'none' && batch.sizeInBytes <= HARMLESS_BYTES;
+    if (isHarmless && batch.baseOffset >= wanted.fromOffset && batch.count <= wanted.maxRecords) {
+      return uncompressedBatch(batch);
+    }
+    return this.#excerpt(batch.bytes(), wanted).then((bytes) => new BatchView(bytes), tooLarge);
   }
 
   /**
@@ -70,7 +77,6 @@ export class Unpacker {
    * @param isAborted called for each batch in order; an oversized record in an aborted batch does not cause an error
    */
   async uncompressed(bytes: Buffer, wanted: ExcerptLimits, isAborted?: (batch: BatchView) => boolean): Promise<Buffer> {
-    if (this.#excerpt === undefined) return bytes;
     const parts: Buffer[] = [];
     let size = 0;
     let count = 0;

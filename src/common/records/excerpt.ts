@@ -4,12 +4,12 @@
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { allBatches, recordBytes } from '../../../protocol/records/batch.ts';
-import { withCodec } from '../../../protocol/records/builder.ts';
+import { allBatches, BatchView, recordBytes } from '../../../protocol/records/batch.ts';
+import { buildBatch, withCodec } from '../../../protocol/records/builder.ts';
 import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { MAX_HASHED_LENGTH } from '../../common/collections/safe-keys.ts';
-import type { Executor } from '../../common/platform/workers/executor.ts';
+import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
+import type { Executor } from '../platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /**
@@ -19,6 +19,8 @@ import { decompression, runElsewhere, tryHere } from './decompression.ts';
 const MAX_OBJECTS = 20_000;
 /** The maximum number of headers per record, because a record cannot be decoded incrementally. */
 const MAX_HEADERS = 10_000;
+/** The limit for a compressed message from before Kafka 0.11, whose inner messages are all decoded at once. */
+const MAX_LEGACY_BYTES = 16 * 1024 ** 2;
 
 export interface ExcerptLimits {
   readonly fromOffset: number;
@@ -32,8 +34,15 @@ export interface ExcerptLimits {
   readonly maxRecordBytes?: number;
 }
 
+/**
+ * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
+ * many records as the limits allow, but always at least one. The next read must start at the end offset of the returned
+ * batch.
+ */
+export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
+
 export interface ExcerptInput extends ExcerptLimits {
-  /** A single record batch in message format v2. */
+  /** A single record batch. */
   readonly records: Uint8Array;
 }
 
@@ -44,7 +53,8 @@ export interface ExcerptInput extends ExcerptLimits {
  */
 export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes): Uint8Array => {
   const { buffer, byteOffset, byteLength } = input.records;
-  const batch = allBatches(Buffer.from(buffer, byteOffset, byteLength))[0]!;
+  const stored = allBatches(Buffer.from(buffer, byteOffset, byteLength))[0]!;
+  const batch = stored.magic < 2 ? uncompressedBatch(stored, maxBytes) : stored;
   const body = recordBytes(batch, maxBytes);
   const cursor = new RecordCursor(batch, body);
   const fromDelta = input.fromOffset - batch.baseOffset;
@@ -52,7 +62,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   let start = 0;
   let count = 0;
   let objects = 0;
-  const isPlain = batch.compression === 'none';
+  const isPlain = stored.compression === 'none';
   while (cursor.next()) {
     const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
     const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= MAX_OBJECTS;
@@ -73,12 +83,27 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
     }
   }
   const isWhole = lastOffsetDelta === batch.lastOffsetDelta;
-  if (isPlain && isWhole && start === 0) return input.records;
+  if (isPlain && isWhole && start === 0) return batch === stored ? input.records : batch.bytes();
   const made = withCodec(batch, 'none', body.subarray(start, isWhole ? body.length : cursor.start));
   made.writeInt32BE(count, COUNT);
   made.writeInt32BE(lastOffsetDelta, LAST_OFFSET_DELTA);
   return made;
 });
+
+/** Returns all records of a batch as an uncompressed batch in message format v2. */
+export function uncompressedBatch(batch: BatchView, maxBytes?: number): BatchView {
+  if (batch.magic >= 2) {
+    return batch.compression === 'none' ? batch : new BatchView(withCodec(batch, 'none', recordBytes(batch, maxBytes)));
+  }
+  const messages = batch.legacyMessages(Math.min(maxBytes ?? MAX_LEGACY_BYTES, MAX_LEGACY_BYTES));
+  const baseOffset = messages[0]!.offset;
+  const lastOffsetDelta = batch.lastOffset - baseOffset;
+  const converted = messages.map((message) => ({ ...message, offsetDelta: message.offset - baseOffset }));
+  if ([lastOffsetDelta, ...converted.map(({ offsetDelta }) => offsetDelta)].some((delta) => delta !== (delta | 0))) {
+    throw new KafkaError('INVALID_RECORD', `the message at offset ${batch.lastOffset} contains invalid offsets`);
+  }
+  return new BatchView(buildBatch(converted, { baseOffset, lastOffsetDelta }));
+}
 
 /** Describes the limit that the current record exceeds, if any. */
 function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINITY): string | undefined {
@@ -91,8 +116,8 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
 }
 
 /** Returns the function that in-process clients use to extract the requested records from a batch. */
-export function excerptsBy(executor: Executor) {
-  return async (records: Buffer, limits: ExcerptLimits): Promise<Buffer> => {
+export function excerptsBy(executor: Executor): Excerpt {
+  return async (records, limits) => {
     const input = { records, ...limits };
     const isPlain = allBatches(records)[0]!.compression === 'none';
     const { buffer, byteOffset, byteLength } = isPlain

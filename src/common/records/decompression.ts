@@ -6,10 +6,10 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
-import type { Executor, Job } from '../../common/platform/workers/executor.ts';
+import type { Executor, Job } from '../platform/workers/executor.ts';
 
 /** The limit on decompressed size for work done on the event loop. Decompressing this many bytes takes at most 1 ms. */
-const LOOP_BYTES = 256 * 1024;
+export const LOOP_BYTES = 256 * 1024;
 /** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
 const SHARED_THREAD_BYTES = 16 * 1024 ** 2;
