@@ -17,14 +17,14 @@ export type { Worker } from './client/queue/worker.ts';
 export { ConfigError } from './common/config/config-error.ts';
 export type { Logger } from './common/platform/logging/logger.ts';
 export { silentLogger } from './common/platform/logging/logger.ts';
-export type { InjectedFault } from './embedded/active-fault.ts';
 export type { ClusterBroker } from './embedded/cluster/cluster-node.ts';
 export type { EmbeddedCluster, IsolateOptions } from './embedded/cluster/embedded-cluster.ts';
 export type { StartClusterOptions } from './embedded/cluster/launch-cluster.ts';
 export type { CommittedOffset } from './embedded/committed-offsets.ts';
 export type { EmbeddedBroker, TestClock } from './embedded/embedded-broker.ts';
 export type { ConsumeOptions, EmbeddedQueueOptions, WaitOptions } from './embedded/embedded-client.ts';
-export type { Fault, FaultEffect, FaultTarget } from './embedded/fault.ts';
+export type { InjectedFault } from './embedded/faults/active-fault.ts';
+export type { Fault, FaultEffect, FaultTarget } from './embedded/faults/fault.ts';
 export { BrokerFailedError } from './embedded/launch.ts';
 export {
   Broker,

@@ -4,7 +4,6 @@ import { deleteTopicsRequest } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
 import { mayDoToCluster, mayDoToTopic } from '../broker/handlers/access/access.ts';
-import { topicsOf } from './request-topics.ts';
 
 /**
  * Remembers the topics that existed before a reset, so that they can be recreated as soon as a producer that outlived
@@ -19,12 +18,11 @@ export class EarlierTopics {
   }
 
   /** Recreates the remembered topics that a request writes to, before the request is handled. See `Interceptor`. */
-  intercept({ handler, request, context, broker }: Intercepted): Promise<void> | undefined {
+  intercept({ handler, request, context, broker, observed }: Intercepted): Promise<void> | undefined {
     if (this.#names.size === 0) return undefined;
     if (handler.request.apiKey === deleteTopicsRequest.apiKey) {
       // Do not recreate explicitly deleted topics, so that clients see the same behaviour as in Kafka.
-      const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
-      for (const name of topicsOf(handler.request, request, nameOf)) this.#names.delete(name);
+      for (const name of observed.summary().topics) this.#names.delete(name);
     }
     if (handler.request.apiKey !== produceRequest.apiKey) return undefined;
     if (!broker.config.autoCreateTopicsEnable) return undefined;

@@ -6,11 +6,11 @@ import { hostAndPort } from '../common/net/address.ts';
 import type { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { Init } from '../services/init/init.ts';
-import type { FaultInjector } from './active-fault.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedClient, type WaitOptions } from './embedded-client.ts';
-import type { Faults } from './faults.ts';
+import type { FaultInjector } from './faults/active-fault.ts';
+import type { Faults } from './faults/faults.ts';
 import { addressesOf, type BrokerFailedError, type LaunchedBroker, type Settings } from './launch.ts';
 import { Lifetime } from './lifetime.ts';
 import { createMissingTopics } from './start-topics.ts';
@@ -192,10 +192,10 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
    * Resets the broker to its state after `startBroker` on an empty directory (`Broker.reset`) and removes all faults.
    * Requests held by faults are dropped and their connections closed. Other clients stay connected. The clock returns to
    * real time. If the in-memory disk has failed, a new broker takes over the ports and all connections are closed.
-   * Concurrent resets are serialized.
+   * Concurrent resets are serialized. After resetting, rejects if `faults.verify()` would have thrown.
    */
   reset(): Promise<void> {
-    return this.#lifetime.reset(() => this.#reset());
+    return this.#lifetime.reset(() => this.#faults.expectations.verifyAfter(() => this.#reset()));
   }
 
   async #reset(): Promise<void> {
@@ -224,9 +224,12 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     await this.#init?.apply(broker, initOptions);
   }
 
-  /** Waits for any reset in progress, stops the broker, and removes its temporary directory, if any. Idempotent. */
+  /**
+   * Waits for any reset in progress, stops the broker, and removes its temporary directory, if any. Idempotent. After
+   * closing, the first call rejects if `faults.verify()` would have thrown.
+   */
   close(): Promise<void> {
-    return this.#lifetime.close((resetDone) => this.#close(resetDone));
+    return this.#faults.expectations.verifyAfter(() => this.#lifetime.close((resetDone) => this.#close(resetDone)));
   }
 
   async #close(resetDone: Promise<void>): Promise<void> {

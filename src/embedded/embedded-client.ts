@@ -15,6 +15,8 @@ import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
+import type { FaultInjector } from './faults/active-fault.ts';
+import type * as Scenarios from './faults/scenarios.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
@@ -28,6 +30,8 @@ const DEFAULT_MAX_MESSAGES = 500;
  */
 const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
+/** The members of a KIP-848 group need a few heartbeats, which are 2 s apart, to rebalance. */
+const REBALANCE_TIMEOUT_MS = 15_000;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
 const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
 const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
@@ -79,6 +83,7 @@ export abstract class EmbeddedClient {
    * change it.
    */
   waitTimeoutMs: number = WAIT_TIMEOUT_MS;
+  abstract readonly faults: FaultInjector;
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
@@ -259,6 +264,44 @@ export abstract class EmbeddedClient {
       const cluster = this.openLink().cluster.apart({ clock: this.wallClock });
       return checkDrained(cluster, name).finally(() => cluster.close());
     }, options);
+  }
+
+  /**
+   * Rewinds a group, so that its members rejoin and receive records again. By default, all its topics restart from the
+   * earliest offset.
+   */
+  async redeliver(
+    groupId: string,
+    from: { readonly topic?: string; readonly partition?: number; readonly offset?: number } = {},
+  ): Promise<void> {
+    rejectUnknown('redeliver', from, ['topic', 'partition', 'offset']);
+    return this.#runScenario(({ redeliver }, cluster) => redeliver(cluster, this.faults, groupId, from));
+  }
+
+  /**
+   * Waits up to `timeout` (default: 15,000 ms) until a group is stable, and then has another member join and leave it.
+   * The members of a streams or share group are expired instead.
+   */
+  async rebalance(groupId: string, options: Pick<WaitOptions, 'timeout'> = {}): Promise<void> {
+    rejectUnknown('rebalance', options, ['timeout']);
+    const { timeout = REBALANCE_TIMEOUT_MS } = options;
+    return this.#runScenario(({ rebalance }, cluster) => rebalance(cluster, groupId, timeout));
+  }
+
+  /** Removes all members from a group, as their session timeouts would. Live consumers then rejoin. */
+  expireMembers(groupId: string): Promise<void> {
+    return this.#runScenario(({ expireMembers }, cluster) => expireMembers(cluster, groupId));
+  }
+
+  /** Fences a transactional producer and aborts its open transaction, as a second instance would. */
+  fenceProducer(transactionalId: string): Promise<void> {
+    return this.#runScenario(({ fenceProducer }, cluster) => fenceProducer(cluster, transactionalId));
+  }
+
+  async #runScenario(run: (scenarios: typeof Scenarios, cluster: Cluster) => Promise<void>): Promise<void> {
+    const scenarios = await import('./faults/scenarios.ts');
+    const cluster = this.openLink().cluster.apart({ clock: this.wallClock });
+    return run(scenarios, cluster).finally(() => cluster.close());
   }
 
   /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */

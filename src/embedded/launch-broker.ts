@@ -12,7 +12,7 @@ import type { InitState } from '../services/init/init-state.ts';
 import { type ConsoleLike, loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
-import { Faults } from './faults.ts';
+import { Faults } from './faults/faults.ts';
 import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 import { loadInit } from './load-init.ts';

@@ -125,7 +125,7 @@ describe('test mode with a single broker', () => {
     await produce({ value: 'tea' });
     await produce({ value: 'milk' });
     expect(valuesOf(await waiting)).toEqual(['tea', 'milk']);
-    const fault = (await samsa.call('POST /faults', { api: 'Produce', disconnect: true })).body;
+    const fault = (await samsa.call('POST /faults', { api: 'Produce', disconnect: true, optional: true })).body;
     expect(await samsa.call(`POST /faults/${fault.id}/wait`, { timeoutMs: 1 })).toMatchObject({
       status: 504,
       body: { error: 'REQUEST_TIMED_OUT', detail: expect.stringContaining('fired 0 of 1 times') },
@@ -167,16 +167,42 @@ describe('test mode with a single broker', () => {
   test('applies an injected fault to the given number of client requests, and never to the control interface', async () => {
     const fault = { api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED', count: 1 };
     const { body } = await samsa.call('POST /faults', { ...fault, topic: null });
-    expect(body).toEqual({ id: body.id, fired: 0, fault });
+    expect(body).toEqual({ id: body.id, fired: 0, held: 0, fault, request: null });
     expect((await produce({ value: 'tea' })).status).toBe(200);
     expect((await samsa.http('POST /produce', HELLO)).body.error).toBe('TOPIC_AUTHORIZATION_FAILED');
     expect((await samsa.call(`GET /faults/${body.id}`)).body.fired).toBe(1);
     expect((await samsa.http('POST /produce', HELLO)).status).toBe(200);
 
     await samsa.call('POST /faults', { api: 'Produce', disconnect: true });
-    await samsa.call('POST /reset');
+    expect(await samsa.call('POST /reset')).toMatchObject({
+      status: 400,
+      body: { detail: expect.stringContaining('never fired') },
+    });
     expect((await samsa.http('POST /produce', HELLO)).status).toBe(200);
     expect((await samsa.call(`GET /faults/${body.id}`)).status).toBe(404);
+  });
+
+  test('releases the requests of a barrier, and verifies that faults have fired', async () => {
+    const { id } = (await samsa.call('POST /faults', { api: 'Produce', barrier: true })).body;
+    await samsa.call('POST /faults', { group: 'nobody', disconnect: true });
+    const produced = samsa.http('POST /produce', HELLO);
+    const { body } = await samsa.call(`POST /faults/${id}/wait`, LONG);
+    expect(body).toMatchObject({ held: 1, request: { api: 'Produce' } });
+    expect((await samsa.call(`POST /faults/${id}/release`)).status).toBe(204);
+    expect((await produced).status).toBe(200);
+    expect((await samsa.call('POST /faults/verify')).body.detail).toContain('had the group nobody');
+    expect((await samsa.call('POST /faults/verify')).status).toBe(204);
+  });
+
+  test('runs named scenarios, and rejects unknown names', async () => {
+    const offsets = [{ group: 'billing', topic: 'orders', partition: 0, offset: 2 }];
+    await produce({ value: 'tea' }, { value: 'milk' });
+    await samsa.call('POST /transactions', { offsets });
+    expect((await samsa.call('POST /groups/billing/redeliver', { offset: 1 })).status).toBe(204);
+    expect((await samsa.call('GET /groups/billing/offsets')).body.offsets).toMatchObject([{ offset: 1 }]);
+    for (const path of ['groups/x/redeliver', 'groups/x/rebalance', 'groups/x/expire', 'producers/x/fence']) {
+      expect((await samsa.call(`POST /${path}`)).status, path).toBe(404);
+    }
   });
 
   test('resumes the requests that a barrier has blocked once the barrier is removed', async () => {

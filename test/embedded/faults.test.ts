@@ -49,7 +49,8 @@ describe('faults', () => {
     expect(await produceTo(client, 'u', 'struck')).toBe(56);
     const { topics } = await client.request(metadata, 12, { topics: [{ name: 'u' }] });
     const wanted = [{ topicId: topics[0]!.topicId, partitions: [{ partition: 0, partitionMaxBytes: 100 }] }];
-    expect((await client.request(fetch, 13, { topics: wanted }, 'struck')).errorCode).toBe(56);
+    const { responses } = await client.request(fetch, 13, { topics: wanted }, 'struck');
+    expect(responses).toMatchObject([{ topicId: topics[0]!.topicId, partitions: [{ errorCode: 56 }] }]);
     expect(fault.fired).toBe(2);
     fault.remove();
     expect(await produceTo(client, 'u', 'struck')).toBe(0);
@@ -178,7 +179,7 @@ describe('faults', () => {
     await twice;
     await fault.whenFired();
     await expect(fault.whenFired(3)).rejects.toThrow('it fired 1 time, not 3');
-    const counted = broker.faults.inject({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 2 });
+    const counted = broker.faults.inject({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 2, optional: true });
     await expect(counted.whenFired(3)).rejects.toThrow('its count is 2');
     const never = expect(counted.whenFired()).rejects.toThrow('it fired 0 times, not 1');
     await broker.reset();
@@ -227,7 +228,7 @@ describe('faults', () => {
   test('a refuseWrites fault no longer affects writes once it has been removed or has fired the given number of times', async () => {
     const broker = await started();
     const client = await connected(broker);
-    broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck' }).remove();
+    broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck', optional: true }).remove();
     expect(await produceTo(client, 't', 'struck')).toBe(0);
     broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck', count: 1 });
     expect(await produceTo(client, 't', 'struck')).toBe(56);
@@ -263,7 +264,7 @@ describe('faults', () => {
 
   test('faults affect the built-in client only if they specify its client ID, and a reset removes them', async () => {
     const broker = await started();
-    broker.faults.inject({ error: 'UNKNOWN_SERVER_ERROR' });
+    broker.faults.inject({ error: 'UNKNOWN_SERVER_ERROR', optional: true });
     await broker.produce('t', { value: 'a' });
     const fault = broker.faults.inject({ clientId: 'samsa-embedded', api: 'Produce', error: 'NOT_ENOUGH_REPLICAS' });
     await expect(broker.produce('t', { value: 'a' })).rejects.toMatchObject({ error: 'NOT_ENOUGH_REPLICAS' });
@@ -372,6 +373,13 @@ describe('faults', () => {
     [{ delayMs: '5' }, 'delayMs'],
     [{ delayMs: Number.NaN }, 'delayMs'],
     [{ refuseWrites: 'ENOENT' }, 'refuseWrites must be ENOSPC or EIO, not ENOENT'],
+    [{ disconnect: true, partition: 0 }, 'partition needs topic'],
+    [{ disconnect: true, seed: 1 }, 'seed needs probability'],
+    [{ disconnect: true, hasRecords: true }, 'hasRecords needs after'],
+    [{ disconnect: true, nth: 0 }, 'nth must be an integer of at least 1, not 0'],
+    [{ disconnect: true, probability: 10 }, 'probability must be above 0 and at most 1, not 10'],
+    [{ disconnect: true, group: 1 }, 'group must be a string'],
+    [{ callback: 'run' }, 'callback must be a function'],
     [{ error: undefined }, 'needs exactly one of'],
   ])('%j is rejected with a descriptive error', async (fault, sentence) => {
     const broker = await started();

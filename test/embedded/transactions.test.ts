@@ -65,7 +65,12 @@ describe('a transaction', () => {
   });
 
   test('sends no requests if it is empty', async () => {
-    const fault = broker.faults.inject({ api: 'EndTxn', clientId: 'samsa-embedded', error: 'UNKNOWN_SERVER_ERROR' });
+    const fault = broker.faults.inject({
+      api: 'EndTxn',
+      clientId: 'samsa-embedded',
+      error: 'UNKNOWN_SERVER_ERROR',
+      optional: true,
+    });
     expect(await broker.transaction(() => 7)).toBe(7);
     expect(fault.fired).toBe(0);
   });

@@ -9,7 +9,7 @@ import '../../src/embedded/schema-encoding.ts';
 const PRICE = { type: 'record', name: 'Price', fields: [{ name: 'cents', type: 'int' }] };
 
 test('the type of the api option lists exactly the APIs that a broker serves', () => {
-  const source = readFileSync(new URL('../../src/embedded/api-name.ts', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../../src/embedded/faults/api-name.ts', import.meta.url), 'utf8');
   const typed = Array.from(source.matchAll(/'(\w+)'/g), ([, name]) => `${name}Request`);
   expect(typed.sort()).toEqual(brokerHandlers.map(({ request }) => request.name).sort());
 });

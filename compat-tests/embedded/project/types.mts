@@ -14,7 +14,7 @@ export async function greet(): Promise<string | undefined> {
   // @ts-expect-error it is called timeout
   await broker.waitFor(() => groups, { timeoutMs: 1 });
   const { offset } = await broker.produce('t', { key: 'k', value: 'v', headers: { h: 'x' } });
-  const fault: Fault = { api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 };
+  const fault: Fault = { api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1, optional: true };
   const fired: number = broker.faults.inject(fault).fired;
   const messages: ConsumedMessage[] = await broker.consume('t', { offset: offset + fired });
   const header: string | undefined = messages[0]?.headers.h?.toString();

@@ -17,7 +17,7 @@ import { isForwardable } from '../handlers/table.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
 import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
-import { type Request, RunningRequest, Served } from './running-request.ts';
+import { type Around, type Request, RunningRequest, Served } from './running-request.ts';
 
 /**
  * Requests with more array elements than this are processed one at a time, because each can use hundreds of megabytes
@@ -29,7 +29,7 @@ const HUGE_BYTES = 1024 * 1024;
 
 /** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
 export interface Intercepted<Context = BrokerContext> {
-  readonly handler: Pick<Handler, 'request' | 'response'>;
+  readonly handler: Pick<Handler, 'request' | 'response' | 'failed'>;
   readonly request: object;
   readonly context: RequestContext;
   readonly broker: Context;
@@ -40,6 +40,8 @@ export interface Intercepted<Context = BrokerContext> {
    * they can delay or replace the response, or close the connection.
    */
   readonly afterwards: (() => Promise<void> | undefined)[];
+  /** Wraps the call of the handler. */
+  around(wrapper: Around): void;
 }
 
 /**
@@ -167,7 +169,9 @@ export class Dispatcher<Context extends ServingContext> {
     const serve = (): ReturnType<FrameHandler> =>
       afterwards.length === 0 ? running.serve() : respondAfter(running, afterwards);
     try {
-      const held = watchers.intercept({ handler, request, context, broker: this.#broker, observed, afterwards });
+      const around = (wrapper: Around): void => running.around(wrapper);
+      const broker = this.#broker;
+      const held = watchers.intercept({ handler, request, context, broker, observed, afterwards, around });
       if (held === undefined) return serve();
       context.quota?.suspend();
       return held.then(serve, (failure) => running.failed(failure));

@@ -20,6 +20,13 @@ import type { ApiStats, RequestStats } from './request-stats.ts';
 
 export type Request = Parameters<Handler['handle']>[0];
 
+/**
+ * Wraps the handling of a request, and may change the request or its response. To keep the requests of a connection in
+ * order, call `handle` synchronously.
+ */
+export type Around = (request: Request, handle: (request: Request) => Handled) => Handled;
+type Handled = ReturnType<Handler['handle']>;
+
 /** The initial buffer size for an API's first response. The buffer grows as needed. */
 const FIRST_RESPONSE_BYTES = 128;
 /**
@@ -97,6 +104,7 @@ function codecOf(message: Message, version: number, known: (Codec | undefined)[]
 export class RunningRequest<Context extends ServingContext> {
   /** Notified of the outcome, if the dispatcher has observers. */
   observed: ObservedRequest | undefined = undefined;
+  #wrapped: ((request: Request) => Handled) | undefined = undefined;
   readonly #served: Served<Context>;
   readonly #header: RequestHeader;
   readonly #request: Request;
@@ -127,6 +135,12 @@ export class RunningRequest<Context extends ServingContext> {
     this.#frame = frame;
     this.#broker = broker;
     this.#stats = stats;
+  }
+
+  /** Call this before `serve`. */
+  around(wrapper: Around): void {
+    const inner = this.#wrapped ?? ((request: Request) => this.#callHandler(request));
+    this.#wrapped = (request) => wrapper(request, inner);
   }
 
   /** Runs the request. If this method throws or rejects, the connection is closed. */
@@ -164,8 +178,13 @@ export class RunningRequest<Context extends ServingContext> {
     }
     if (this.#context.quota !== null && isOnlyForNodes(handler.access)) this.#context.quota.exempt();
     handler.check?.(this.#context);
-    if (this.#elements === 0) return handler.handle(this.#request, this.#context, this.#broker);
-    return handleLarge(handler, this.#request, this.#elements, this.#slices(), this.#context, this.#broker);
+    return this.#wrapped === undefined ? this.#callHandler(this.#request) : this.#wrapped(this.#request);
+  }
+
+  #callHandler(request: Request): Handled {
+    const { handler } = this.#served;
+    if (this.#elements === 0) return handler.handle(request, this.#context, this.#broker);
+    return handleLarge(handler, request, this.#elements, this.#slices(), this.#context, this.#broker);
   }
 
   /** Releases the request's buffer, if the handler no longer needs it, and encodes the response. */

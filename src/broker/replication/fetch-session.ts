@@ -1,5 +1,6 @@
 import { FINAL_EPOCH, INITIAL_EPOCH, INVALID_SESSION_ID, nextSessionEpoch } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -92,6 +93,14 @@ export class FetchSessionCache {
 
   get size(): number {
     return this.#sessions.size;
+  }
+
+  /** The partitions that the session of an incremental request had before that request. Empty for other requests. */
+  partitionsOf({ sessionId, sessionEpoch }: Pick<FetchSessionRequest, 'sessionId' | 'sessionEpoch'>): TopicPartition[] {
+    const session = sessionEpoch > INITIAL_EPOCH ? this.#sessions.get(sessionId) : undefined;
+    return [...(session?.partitions.values() ?? [])].flatMap(({ request: { topic, partition } }) =>
+      topic === undefined ? [] : [{ topic, partition }],
+    );
   }
 
   /**

@@ -3,13 +3,14 @@ import { codec, decodeWhole } from '../../../protocol/codec.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
+import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
-import type { InjectedFault } from '../../embedded/active-fault.ts';
 import type { ClusterBroker } from '../../embedded/cluster/cluster-node.ts';
 import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts';
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
 import type { WaitOptions } from '../../embedded/embedded-client.ts';
-import { apiName, type Fault } from '../../embedded/fault.ts';
+import type { InjectedFault } from '../../embedded/faults/active-fault.ts';
+import type { Fault } from '../../embedded/faults/fault.ts';
 import { RECORD_FIELDS, readRecord, readSchema, recordsResponse } from './control-records.ts';
 import type { Route } from './control-server.ts';
 import type { Fields } from './fields.ts';
@@ -42,13 +43,17 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
       faults.clear();
       return target.reset();
     }),
-    route('POST /shutdown', [], stop),
+    route('POST /shutdown', [], () => {
+      stop();
+      target.faults.verify();
+    }),
     route('GET /clock', [], () => ({ now: target.clock.now() })),
     route('POST /clock/advance', ['ms'], async (request) => {
       await target.clock.advance(request.integer('ms'));
       return { now: target.clock.now() };
     }),
     ...faultRoutes(target, faults),
+    ...scenarioRoutes(target),
     ...topicRoutes(target),
     ...recordRoutes(target),
     route('GET /groups/{group}/offsets', [], async (request) => ({
@@ -124,7 +129,13 @@ interface KnownFault {
 function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
   // Fault IDs are never reused, so an ID left over from an earlier test cannot refer to a new fault.
   let lastId = 0;
-  const describeFault = ({ id, fault, handle }: KnownFault) => ({ id, fired: handle.fired, fault });
+  const describeFault = ({ id, fault, handle: { fired, held, request } }: KnownFault) => ({
+    id,
+    fired,
+    held,
+    fault,
+    request,
+  });
   const faultOf = (request: Fields): KnownFault => {
     const found = faults.get(request.integer('id'));
     if (found !== undefined) return found;
@@ -154,11 +165,35 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
       await waiting(request, (options) => target.waitFor(check, { ...options, interval: 5 }));
       return describeFault(known);
     }),
+    route('POST /faults/{id}/release', ['disconnect'], (request) =>
+      faultOf(request).handle.release(request.optional({ disconnect: (name) => request.boolean(name) })),
+    ),
+    route('POST /faults/verify', [], () => target.faults.verify()),
     route('DELETE /faults/{id}', [], (request) => faultOf(request).handle.remove()),
     route('DELETE /faults', ['nodeId'], (request) => {
       const scopes = request.has('nodeId') ? [brokerOf(target, request)] : [target, ...target.brokers];
       for (const scope of scopes) scope.faults.clear();
     }),
+  ];
+}
+
+function scenarioRoutes(target: Target): Route[] {
+  return [
+    route('POST /groups/{group}/redeliver', ['topic', 'partition', 'offset'], (request) => {
+      const integer = (name: string): number => request.integer(name);
+      const from = request.optional({ topic: (name) => request.string(name), partition: integer, offset: integer });
+      return target.redeliver(request.string('group'), from);
+    }),
+    route('POST /groups/{group}/rebalance', ['timeoutMs'], (request) =>
+      target.rebalance(
+        request.string('group'),
+        request.has('timeoutMs') ? { timeout: request.integer('timeoutMs') } : {},
+      ),
+    ),
+    route('POST /groups/{group}/expire', [], (request) => target.expireMembers(request.string('group'))),
+    route('POST /producers/{transactionalId}/fence', [], (request) =>
+      target.fenceProducer(request.string('transactionalId')),
+    ),
   ];
 }
 

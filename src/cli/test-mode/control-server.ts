@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { urlOf } from '../../common/net/address.ts';
+import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { stringify } from '../../services/http/json-text.ts';
 import { isJsonValue } from '../../services/http/json-values.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
@@ -108,7 +109,7 @@ function send(response: ServerResponse, status: number, type: string, body: stri
  * built-in error types, such as `TypeError`.
  */
 function isInvalidInput(failure: unknown): failure is Error {
-  return [TypeError, RangeError, SyntaxError, URIError].some((type) => failure instanceof type);
+  return [TypeError, RangeError, SyntaxError, URIError, UnmetFaultsError].some((type) => failure instanceof type);
 }
 
 async function readBody(request: IncomingMessage): Promise<object> {

@@ -5,6 +5,7 @@ import { rejectUnknownKeys } from '../../broker/config/warnings.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { createPinoLogger } from '../../common/platform/logging/pino-logger.ts';
 import { watchParent } from '../../common/platform/parent-process.ts';
+import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { launchBroker } from '../../embedded/launch-broker.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
@@ -72,7 +73,10 @@ export async function runTestMode(options: TestModeOptions): Promise<number> {
     stderr.write(`samsa: ${isOurBug && failure instanceof Error ? failure.stack : text}\n`);
     return failure instanceof ConfigError ? ExitCode.USAGE : ExitCode.FAILED;
   } finally {
-    await target?.close();
+    await target?.close().catch((failure: unknown) => {
+      if (!(failure instanceof UnmetFaultsError)) throw failure;
+      stderr.write(`samsa: ${failure.message}\n`);
+    });
     await server?.close();
     stopWatching();
     stopSignals.dispose();

@@ -14,9 +14,9 @@ import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
 import type { Init } from '../../services/init/init.ts';
-import type { FaultInjector } from '../active-fault.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
-import { Faults } from '../faults.ts';
+import type { FaultInjector } from '../faults/active-fault.ts';
+import { Faults } from '../faults/faults.ts';
 import { addressesOf, type LaunchedBroker, launch, type Settings } from '../launch.ts';
 import type { RequestClient } from '../link.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
@@ -141,7 +141,12 @@ export class ClusterNode implements ClusterBroker {
       diskMs: [0, 0],
       tracksDurability,
     });
-    this.faults = new Faults({ clock: testClock, disk: () => this.#machine.disk, ownClientId: OWN_CLIENT_ID });
+    this.faults = new Faults({
+      clock: testClock,
+      disk: () => this.#machine.disk,
+      ownClientId: OWN_CLIENT_ID,
+      expectations: parts.faults.expectations,
+    });
     this.client = {
       request: async (api, version, body, signal) => {
         return (await this.connect()).send(schemasOf(api), body, { maxVersion: version, signal });

@@ -246,10 +246,10 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   /**
    * Removes everything that clients have created, and recreates the `topics` and `init` of `startCluster`. Starts any
    * stopped brokers, heals the network, removes faults and returns the clock to real time. Concurrent resets are
-   * serialized.
+   * serialized. After resetting, rejects if `faults.verify()` would have thrown.
    */
   reset(): Promise<void> {
-    return this.#lifetime.reset(() => this.#reset());
+    return this.#lifetime.reset(() => this.#parts.faults.expectations.verifyAfter(() => this.#reset()));
   }
 
   async #reset(): Promise<void> {
@@ -296,9 +296,9 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.#wasIsolatedSinceReset = false;
   }
 
-  /** Kills all brokers immediately. Idempotent. */
+  /** Kills all brokers immediately. Idempotent. The first call then rejects if `faults.verify()` would have thrown. */
   close(): Promise<void> {
-    return this.#lifetime.close(() => this.#close());
+    return this.#parts.faults.expectations.verifyAfter(() => this.#lifetime.close(() => this.#close()));
   }
 
   async #close(): Promise<void> {

@@ -9,7 +9,7 @@ import { SimulatedNetwork } from '../../common/platform/simulation/simulated-net
 import type { InitState } from '../../services/init/init-state.ts';
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
 import { EarlierTopics } from '../earlier-topics.ts';
-import { Faults } from '../faults.ts';
+import { Faults } from '../faults/faults.ts';
 import { type InternalOptions, type Settings, schemaRegistrySettings } from '../launch.ts';
 import { loadInit } from '../load-init.ts';
 import { newTopics, type StartTopics } from '../start-topics.ts';

@@ -86,7 +86,7 @@ test('retrying dead letters sends no CreateTopics request once the retry topic e
   await broker.createTopic('jobs', { configs: { 'retention.ms': -1 } });
   const jobs = await failJobs(broker);
   await jobs.retryDeadLetters('0:0');
-  const creations = broker.faults.inject({ api: 'CreateTopics', delayMs: 0 });
+  const creations = broker.faults.inject({ api: 'CreateTopics', delayMs: 0, optional: true });
   expect(await jobs.retryDeadLetters('all')).toBe(2);
   expect(creations.fired).toBe(0);
 });

@@ -63,7 +63,7 @@ test('an idle worker sends few requests over a simulated week, and still works a
   const warnings: Error[] = [];
   const worker = jobs.process(() => {}).on('warning', (warning) => warnings.push(warning));
   await worker.ready();
-  const requests = broker.faults.inject({ clientId: 'samsa-queue', delayMs: 0 });
+  const requests = broker.faults.inject({ clientId: 'samsa-queue', delayMs: 0, optional: true });
   await broker.clock.advance(7 * 86_400_000);
   // Without timer coalescing, the worker would send 10,000 requests.
   expect(requests.fired).toBeLessThan(2000);
@@ -124,7 +124,7 @@ async function backlogOf(count: number) {
 
 test('while a worker drains a backlog, it piggybacks acknowledgements on fetches and completes each message before starting the next', async () => {
   const { jobs, values } = await backlogOf(20);
-  const separate = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0 });
+  const separate = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0, optional: true });
   const events: string[] = [];
   jobs
     .process((message) => events.push(`start ${message.json()}`))

@@ -83,7 +83,7 @@ test('a job that waits for a short retry does not hold up the jobs behind it', a
 test('retries of jobs that fail at the same time are scheduled together, rather than with one request each', async () => {
   const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
   await jobs.send(Array.from({ length: 50 }, () => ({ value: 'failing' })));
-  const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0 });
+  const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0, optional: true });
   let failed = 0;
   const fail = (): Promise<void> => Promise.reject(new Error('the bank is down'));
   jobs.process(fail, { concurrency: 50 }).on('failed', () => failed++);

@@ -158,7 +158,7 @@ describe('queue state', () => {
     const [done, failing, running] = await awaitMessages(3);
     // Prevent the retry topic from being created. The broker then delays the message itself, as it does for other share
     // consumers.
-    broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED' });
+    broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED', optional: true });
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
       ...{ waiting: 3, inFlight: 1, retrying: 1, attempts: 4, lockMs: 30_000, deadLetterTopic: null },

@@ -1,4 +1,6 @@
-import type { Fault } from './fault.ts';
+import { type Random, seededRandom } from '../../common/platform/random.ts';
+import type { AffectedRequest, Fault } from './fault.ts';
+import { Selection } from './selection.ts';
 
 /**
  * The handle that `faults.inject` returns.
@@ -10,11 +12,17 @@ import type { Fault } from './fault.ts';
 export interface InjectedFault {
   /** The number of requests affected so far. */
   readonly fired: number;
+  /** The number of requests that the fault is holding now. */
+  readonly held: number;
+  /** The latest request that the fault affected, or null. */
+  readonly request: AffectedRequest | null;
   /**
    * Resolves once the fault has affected `times` requests (default: 1). Rejects if the fault is removed or exhausted
    * before that.
    */
   whenFired(times?: number): Promise<void>;
+  /** Resumes the held requests, or with `disconnect` drops them and closes their connections. The fault stays active. */
+  release(options?: { readonly disconnect?: boolean }): void;
   /** Removes the fault. Requests held by a barrier or delay resume; black-holed connections are closed. Idempotent. */
   remove(): void;
 }
@@ -24,6 +32,11 @@ export interface FaultInjector {
   /** Activates a fault. Throws a `TypeError` if it is invalid. */
   inject(fault: Fault): InjectedFault;
   clear(): void;
+  /**
+   * Throws if a fault that is not `optional` has never fired, or if a `callback` has failed. Each problem is reported
+   * once. `reset()` and `close()` call this too.
+   */
+  verify(): void;
 }
 
 /** A request held by a fault. */
@@ -42,8 +55,13 @@ interface Waiting {
 /** An injected fault and the requests that it holds. */
 export class ActiveFault implements InjectedFault {
   readonly fault: Fault;
-  readonly held = new Set<HeldRequest>();
+  readonly selection: Selection;
+  readonly heldRequests = new Set<HeldRequest>();
   fired = 0;
+  request: AffectedRequest | null = null;
+  readonly #count: number;
+  readonly #random: Random;
+  #matched = 0;
   #hasEnded = false;
   readonly #onEnd = new Set<() => void>();
   readonly #waiting = new Set<Waiting>();
@@ -51,7 +69,26 @@ export class ActiveFault implements InjectedFault {
   /** @param onEnd called when the fault stops affecting requests */
   constructor(fault: Fault, onEnd: () => void) {
     this.fault = fault;
+    this.selection = new Selection(fault);
+    this.#count = fault.count ?? (fault.nth === undefined ? Number.POSITIVE_INFINITY : 1);
+    this.#random = seededRandom(fault.seed ?? 0);
     this.onEnd(onEnd);
+  }
+
+  get held(): number {
+    return this.heldRequests.size;
+  }
+
+  /** Counts a matching request, and decides by `nth` and `probability` whether the fault applies to it. */
+  takesMatch(): boolean {
+    const { nth = 1, probability = 1 } = this.fault;
+    return !this.#hasEnded && ++this.#matched >= nth && this.#random.float() < probability;
+  }
+
+  /** Explains why the fault has not fired. */
+  whyNotFired(): string {
+    if (this.#matched === 0) return this.selection.whyNoMatch();
+    return `${this.#matched} ${this.#matched === 1 ? 'request' : 'requests'} matched, but none was affected.`;
   }
 
   /**
@@ -65,36 +102,41 @@ export class ActiveFault implements InjectedFault {
     };
   }
 
-  fire(): void {
+  fire(request: AffectedRequest | null): void {
     this.fired++;
+    this.request = request;
     for (const waiting of this.#waiting) {
       if (this.fired < waiting.times) continue;
       this.#waiting.delete(waiting);
       waiting.resolve();
     }
-    if (this.fired >= (this.fault.count ?? Number.POSITIVE_INFINITY)) this.#end();
+    if (this.fired >= this.#count) this.#end();
   }
 
   whenFired(times = 1): Promise<void> {
     if (this.fired >= times) return Promise.resolve();
     if (this.#hasEnded) return Promise.reject(this.#endedBefore(times));
-    const { count = Number.POSITIVE_INFINITY } = this.fault;
+    const count = this.#count;
     if (times > count) return Promise.reject(new Error(`${this} cannot fire ${times} times: its count is ${count}`));
     return new Promise((resolve, reject) => this.#waiting.add({ times, resolve, reject }));
   }
 
-  remove(): void {
-    this.#end();
-    for (const request of this.held) {
-      if ('blackHole' in this.fault) request.end();
+  release({ disconnect = false } = {}): void {
+    for (const request of this.heldRequests) {
+      if (disconnect || 'blackHole' in this.fault) request.end();
       else request.resume();
     }
+  }
+
+  remove(): void {
+    this.#end();
+    this.release();
   }
 
   /** Ends the fault and closes the connections of all held requests. */
   abandon(): void {
     this.#end();
-    for (const request of this.held) request.end();
+    this.release({ disconnect: true });
   }
 
   toString(): string {

@@ -1,14 +1,20 @@
 /** The kinds of faults and the requests that they affect. */
-import { ErrorCode, type ErrorName } from '../../protocol/errors.ts';
-import { brokerHandlers } from '../broker/handlers/table.ts';
-import { didYouMean } from '../common/collections/closest-name.ts';
+import { ErrorCode, type ErrorName } from '../../../protocol/errors.ts';
+import { apiName } from '../../broker/dispatch/request-stats.ts';
+import { brokerHandlers } from '../../broker/handlers/table.ts';
+import { didYouMean } from '../../common/collections/closest-name.ts';
 import type { ApiName } from './api-name.ts';
 
 const DISK_ERRORS = ['ENOSPC', 'EIO'] as const;
 const SWITCH_EFFECTS = ['barrier', 'disconnect', 'blackHole'];
-const SWITCHES = [...SWITCH_EFFECTS, 'after'];
-const EFFECTS = ['error', 'delayMs', ...SWITCH_EFFECTS, 'refuseWrites'];
-const KEYS = ['api', 'clientId', 'topic', 'count', 'after', ...EFFECTS];
+const SWITCHES = [...SWITCH_EFFECTS, 'after', 'hasRecords'];
+const EFFECTS = ['error', 'delayMs', ...SWITCH_EFFECTS, 'callback', 'refuseWrites'];
+const NAMES = ['clientId', 'topic', 'group', 'transactionalId'] as const;
+/** The integer options and their minimums. */
+const INTEGERS = { partition: 0, nth: 1, count: 1, seed: 0 } as const;
+const KEYS = ['api', ...NAMES, ...Object.keys(INTEGERS), 'probability', 'after', 'hasRecords', 'optional', ...EFFECTS];
+/** Options that have no meaning without another one. */
+const NEEDS = { partition: 'topic', seed: 'probability', hasRecords: 'after' } as const;
 
 /**
  * Selects requests. All given properties must match.
@@ -18,10 +24,25 @@ export interface FaultTarget {
   /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … */
   readonly api?: ApiName;
   readonly clientId?: string;
-  /** Matches requests that mention this topic. Incremental fetch requests mention only topics that have changed. */
+  /** Matches requests for this topic. An `error` spares the request's other topics. */
   readonly topic?: string;
-  /** How many requests are affected. Default: all. */
+  /** Narrows `topic` to one partition. */
+  readonly partition?: number;
+  /** Matches requests that name this group. Fetch and Produce requests name none. */
+  readonly group?: string;
+  readonly transactionalId?: string;
+  /** With `after`, matches only the responses that contain records. */
+  readonly hasRecords?: true;
+  /** Starts at the nth matching request, counting from 1. */
+  readonly nth?: number;
+  /** How many requests are affected. Default: 1 with `nth`, and otherwise all. */
   readonly count?: number;
+  /** The chance that a matching request is affected, above 0 and at most 1. */
+  readonly probability?: number;
+  /** Determines which requests `probability` selects. Default: 0. */
+  readonly seed?: number;
+  /** Allows the fault never to fire. Otherwise `faults.verify()`, `reset()` and `close()` report it. */
+  readonly optional?: boolean;
   /**
    * If set, the request is processed normally and the fault applies only to its response, so the request takes effect
    * without the client finding out. By default, the fault applies before the request is processed.
@@ -34,7 +55,7 @@ export interface FaultTarget {
  * @example const effect: FaultEffect = { delayMs: 500 };
  */
 export type FaultEffect =
-  /** Responds with this Kafka error in every error field of the response. */
+  /** Responds with this Kafka error. */
   | { readonly error: ErrorName }
   /** Delays the request, measured on the broker's clock. Later requests on the same connection also wait. */
   | { readonly delayMs: number }
@@ -44,10 +65,18 @@ export type FaultEffect =
   | { readonly disconnect: true }
   /** Keeps the connection open but never responds on it. */
   | { readonly blackHole: true }
+  /** Holds the request while the callback runs. If it fails, the request proceeds and `faults.verify()` throws. */
+  | { readonly callback: (request: AffectedRequest) => unknown }
   | RefusedWrites;
 
+/** A request that a fault has affected. */
+export interface AffectedRequest {
+  readonly api: string;
+  readonly clientId: string;
+}
+
 /**
- * Makes disk writes fail, either for all logs or only for the logs of `topic`. If `api` or `clientId` is set, all of
+ * Makes disk writes fail, either for all logs or only for the logs of `topic`. If the fault selects requests, all of
  * those writes fail for as long as a matching request is in progress, because the disk cannot tell which request caused
  * a write. Works only with in-memory brokers.
  */
@@ -60,11 +89,6 @@ export interface RefusedWrites {
  * @example broker.faults.inject({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 });
  */
 export type Fault = FaultTarget & FaultEffect;
-
-/** Converts a request type name to its Kafka API name, for example `ProduceRequest` to `Produce`. */
-export function apiName(message: string): string {
-  return message.replace(/Request$/, '');
-}
 
 /** Returns a copy of the fault that omits the properties whose value is undefined. */
 export function withoutAbsent(fault: Fault): Fault {
@@ -88,7 +112,7 @@ export function check(fault: Fault): void {
       `a fault needs exactly one of ${EFFECTS.join(', ')}; this one has ${effects.join(' and ') || 'none'}`,
     );
   }
-  const { api, count } = fault;
+  const { api } = fault;
   const apis = brokerHandlers.map(({ request }) => apiName(request.name));
   if (api !== undefined && !apis.includes(api)) {
     const known = apis.sort();
@@ -116,7 +140,28 @@ export function check(fault: Fault): void {
   if ('delayMs' in fault && !(typeof fault.delayMs === 'number' && fault.delayMs >= 0)) {
     throw new TypeError(`a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
   }
-  if (count !== undefined && !(Number.isInteger(count) && count > 0)) {
-    throw new TypeError(`a fault's count must be a positive integer, not ${count}`);
+  if ('callback' in fault && typeof fault.callback !== 'function') {
+    throw new TypeError("a fault's callback must be a function; over HTTP, use barrier and release the request");
+  }
+  checkSelectors(fault);
+}
+
+function checkSelectors(fault: FaultTarget): void {
+  const reject = (name: string, expected: string): never => {
+    throw new TypeError(`a fault's ${name} must be ${expected}, not ${Reflect.get(fault, name)}`);
+  };
+  for (const name of NAMES) if (name in fault && typeof fault[name] !== 'string') reject(name, 'a string');
+  for (const [name, min] of Object.entries(INTEGERS)) {
+    const value: unknown = Reflect.get(fault, name);
+    const isValid = value === undefined || (Number.isSafeInteger(value) && Number(value) >= min);
+    if (!isValid) reject(name, `an integer of at least ${min}`);
+  }
+  const { probability = 1, optional = false } = fault;
+  if (!(typeof probability === 'number' && probability > 0 && probability <= 1)) {
+    reject('probability', 'above 0 and at most 1');
+  }
+  if (typeof optional !== 'boolean') reject('optional', 'true or false');
+  for (const [name, needed] of Object.entries(NEEDS)) {
+    if (name in fault && !(needed in fault)) throw new TypeError(`a fault's ${name} needs ${needed}`);
   }
 }
