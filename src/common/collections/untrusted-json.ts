@@ -2,10 +2,8 @@
  * Parses client-supplied JSON and rejects very long property names. V8 interns property names in a per-thread hash
  * table, in which very long names cause hash collisions (ADR 0075).
  */
+import { JsonScanner, Token } from './json-scanner.ts';
 import { MAX_KEY_LENGTH } from './safe-keys.ts';
-
-const BACKSLASH = 0x5c;
-const COLON = /\s*:/y;
 
 export class PropertyNameTooLong extends SyntaxError {
   override readonly name = 'PropertyNameTooLong';
@@ -23,31 +21,16 @@ export function parseUntrustedJson(text: string): unknown {
  */
 export function checkPropertyNames(text: string): boolean {
   let hasLongValue = false;
-  for (let start = text.indexOf('"'); start !== -1 && text.length - start > MAX_KEY_LENGTH; ) {
-    const end = closingQuote(text, start);
-    const length = end - start - 1;
-    if (length > MAX_KEY_LENGTH) {
-      COLON.lastIndex = end + 1;
-      if (COLON.test(text)) {
-        throw new PropertyNameTooLong(`a property name has ${length} characters; the limit is ${MAX_KEY_LENGTH}`);
-      }
-      hasLongValue = true;
+  const scanner = new JsonScanner(text);
+  while (text.length - scanner.end > MAX_KEY_LENGTH && scanner.nextString()) {
+    const { start, end } = scanner;
+    const length = end - start - 2;
+    if (length <= MAX_KEY_LENGTH) continue;
+    if (scanner.next() === Token.COLON) {
+      throw new PropertyNameTooLong(`a property name has ${length} characters; the limit is ${MAX_KEY_LENGTH}`);
     }
-    start = text.indexOf('"', end + 1);
+    scanner.end = end;
+    hasLongValue = true;
   }
   return hasLongValue;
-}
-
-/**
- * Returns the position of the closing quote of the string that begins at `start`, or the length of the text if the
- * string is unterminated.
- */
-export function closingQuote(text: string, start: number): number {
-  for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
-    let before = end - 1;
-    while (text.charCodeAt(before) === BACKSLASH) before--;
-    // A quote is escaped if it is preceded by an odd number of backslashes.
-    if ((end - before) % 2 === 1) return end;
-  }
-  return text.length;
 }

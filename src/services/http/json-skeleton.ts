@@ -1,11 +1,16 @@
 /**
- * Validates JSON without building its values. `JSON.parse` cannot pause, and blocks the event loop for half a second on 4 MB of
- * tiny values. Most large bodies consist of record data, which is kept as text and so need not be parsed at all.
+ * Parses JSON without building its record data, which is kept as text. `JSON.parse` cannot pause, and blocks the event
+ * loop for half a second on 4 MB of tiny values, so it gets only the skeleton: the JSON without that data.
  */
-import { Char, type IsKept, MAX_PATH_LENGTH, type Steps, VALUES_PER_STEP } from './json-text.ts';
+import { depthChange, JsonScanner, Token } from '../../common/collections/json-scanner.ts';
+import { type IsKept, type JsonPath, JsonText } from './json-text.ts';
 
-const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
-const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+/** A computation written as a generator, so that the caller can yield to the event loop between steps. */
+export type Steps<T> = Generator<undefined, T>;
+
+const CHARS_PER_STEP = 4096;
+/** The maximum depth at which record data appears in a request. */
+const MAX_PATH_LENGTH = 8;
 
 /** Size limits for a JSON document, excluding the values that are kept as text. */
 export interface JsonLimits {
@@ -14,109 +19,117 @@ export interface JsonLimits {
   readonly names: number;
 }
 
+interface Skeleton {
+  /** The JSON, in which each kept value is replaced by its index in `kept`. */
+  readonly json: string;
+  readonly kept: readonly { readonly path: JsonPath; readonly text: string }[];
+}
+
+/** Runs all steps synchronously. */
+export function runSteps<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
 /**
- * Returns a copy of the JSON in which each object or array that is kept as raw text is replaced by `0`. Returns
- * undefined as soon as a limit is exceeded. As long as no limit is exceeded, it throws `SyntaxError` for exactly the
+ * Like `JSON.parse`, but returns the objects, arrays and numbers at the selected paths as `JsonText`. Other values
+ * parse losslessly. Returns undefined as soon as a limit is exceeded. Otherwise it throws `SyntaxError` for exactly the
  * inputs that `JSON.parse` rejects.
  */
-export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): Steps<string | undefined> {
-  /** The closing character of each open object or array. */
-  const closers = new Uint8Array(json.length);
-  /** The current path. Not tracked inside values that are kept as text. */
+export function* parseKeepingText(json: string, isKept: IsKept, limits?: JsonLimits): Steps<unknown> {
+  const skeleton = yield* skeletonOf(json, isKept, limits);
+  if (skeleton === undefined) return undefined;
+  const root: unknown = JSON.parse(skeleton.json);
+  let chars = 0;
+  for (const [index, { path, text }] of skeleton.kept.entries()) {
+    const [parent, key] = [path.slice(0, -1).reduce(childOf, root), path.at(-1)!];
+    // The index is missing if a later duplicate of a property has replaced it.
+    if (childOf(parent, key) === index) Reflect.set(Object(parent), key, new JsonText(text));
+    chars += text.length;
+    if (chars < CHARS_PER_STEP) continue;
+    chars = 0;
+    yield;
+  }
+  return root;
+}
+
+function childOf(node: unknown, key: string | number): unknown {
+  return typeof node === 'object' && node !== null && Object.hasOwn(node, key) ? Reflect.get(node, key) : undefined;
+}
+
+/** Validates the structure, and the tokens of kept values. The other tokens are left to `JSON.parse`. */
+function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits | undefined): Steps<Skeleton | undefined> {
+  const scanner = new JsonScanner(json);
+  /** The closing token of each open object or array. A typed array is compact, but slow to allocate. */
+  const closers: Record<number, number> = json.length < CHARS_PER_STEP ? [] : new Uint8Array(json.length);
+  /** The current path. Not tracked inside kept values. */
   const path: (string | number)[] = [];
   const names = new Set<string>();
-  const parts: string[] = [];
-  let [depth, values, copied] = [0, 0, 0];
-  /** The depth of the raw-text value currently being skipped, or -1. */
+  const kept: Skeleton['kept'][number][] = [];
+  let [skeleton, depth, values, copied, stepEnd] = ['', 0, 0, 0, CHARS_PER_STEP];
+  /** The depth of the current kept value, or -1. */
   let keptDepth = -1;
 
-  const afterName = (start: number): number => {
-    const end = afterString(json, start);
+  const check = (isValid: boolean): void => {
+    if (!isValid) throw new SyntaxError(`invalid JSON at position ${scanner.start}`);
+  };
+  const afterName = (token: number): number => {
+    check(token === Token.STRING && (keptDepth < 0 || scanner.isScalar()));
     if (keptDepth < 0) {
-      const raw = json.slice(start + 1, end - 1);
-      names.add(raw);
-      path[depth - 1] = raw.includes('\\') ? String(JSON.parse(`"${raw}"`)) : raw;
+      const raw = json.slice(scanner.start + 1, scanner.end - 1);
+      if (limits !== undefined) names.add(raw);
+      path[depth - 1] = raw.includes('\\') ? String(JSON.parse(scanner.text)) : raw;
     }
-    return afterSpace(json, after(json, afterSpace(json, end), Char.COLON));
+    check(scanner.next() === Token.COLON);
+    return scanner.next();
   };
 
-  for (let at = afterSpace(json, 0), count = 1; ; count++) {
-    if (count % VALUES_PER_STEP === 0) yield;
-    const char = json.charCodeAt(at);
-    if (keptDepth < 0 && (++values > limits.values || names.size > limits.names)) return undefined;
-    if (char === Char.BRACE || char === Char.BRACKET) {
-      if (keptDepth < 0 && depth <= MAX_PATH_LENGTH && isKept(path)) {
-        keptDepth = depth;
-        parts.push(json.slice(copied, at));
+  for (let token = scanner.next(); ; ) {
+    if (scanner.end >= stepEnd) {
+      yield;
+      stepEnd = scanner.end + CHARS_PER_STEP;
+    }
+    const opens = depthChange(token) > 0;
+    if (keptDepth < 0) {
+      if (limits !== undefined && (++values > limits.values || names.size > limits.names)) return undefined;
+      const isLossy = opens || (token !== Token.STRING && /[-\d]/.test(json.charAt(scanner.start)));
+      if (isLossy && depth > 0 && depth <= MAX_PATH_LENGTH && isKept(path)) {
+        skeleton += `${json.slice(copied, scanner.start)}${kept.length}`;
+        [keptDepth, copied] = [depth, scanner.start];
       }
+    }
+    if (opens) {
       if (keptDepth < 0) path.push(0);
-      const closer = char === Char.BRACE ? Char.END_BRACE : Char.END_BRACKET;
+      const closer = token === Token.BRACE ? Token.END_BRACE : Token.END_BRACKET;
       closers[depth++] = closer;
-      at = afterSpace(json, at + 1);
-      if (json.charCodeAt(at) !== closer) {
-        if (char === Char.BRACE) at = afterName(at);
+      token = scanner.next();
+      if (token !== closer) {
+        if (closer === Token.END_BRACE) token = afterName(token);
         continue;
       }
-    } else at = afterSpace(json, char === Char.QUOTE ? afterString(json, at) : afterScalar(json, at));
+    } else check((token === Token.STRING && keptDepth < 0) || scanner.isScalar());
 
-    while (depth > 0 && json.charCodeAt(at) !== Char.COMMA) {
-      at = after(json, at, closers[--depth]!);
-      if (keptDepth < 0) path.pop();
-      else if (depth === keptDepth) [keptDepth, copied] = [-1, at];
-      at = afterSpace(json, at);
+    // The current token ends a value. Close all objects and arrays that end here.
+    for (let isCloser = opens; ; isCloser = true) {
+      if (isCloser) {
+        check(token === closers[--depth]);
+        if (keptDepth < 0) path.pop();
+      }
+      if (depth === keptDepth) {
+        kept.push({ path: [...path], text: json.slice(copied, scanner.end) });
+        [keptDepth, copied] = [-1, scanner.end];
+      }
+      token = scanner.next();
+      if (depth === 0 || token === Token.COMMA) break;
     }
     if (depth === 0) {
-      if (at < json.length) throw unexpected(at);
-      return [...parts, json.slice(copied)].join('0');
+      check(token === Token.END);
+      return { json: skeleton + json.slice(copied), kept };
     }
-    at = afterSpace(json, at + 1);
-    if (closers[depth - 1] === Char.END_BRACE) at = afterName(at);
+    token = scanner.next();
+    if (closers[depth - 1] === Token.END_BRACE) token = afterName(token);
     else if (keptDepth < 0) path[depth - 1] = Number(path[depth - 1]) + 1;
   }
-}
-
-function afterString(json: string, start: number): number {
-  for (let at = after(json, start, Char.QUOTE); at < json.length; ) {
-    const char = json.charCodeAt(at);
-    if (char === Char.QUOTE) return at + 1;
-    if (char < Char.SPACE) throw unexpected(at);
-    at = char === Char.BACKSLASH ? afterMatch(json, at, ESCAPE) : at + 1;
-  }
-  throw unexpected(json.length);
-}
-
-/**
- * Returns the position just after the scalar value at `start`. Integers are scanned by hand, because the regular
- * expression is several times slower.
- */
-function afterScalar(json: string, start: number): number {
-  let end = start;
-  let char = json.charCodeAt(end);
-  const hasLeadingZero = char === Char.ZERO;
-  while (char >= Char.ZERO && char <= Char.NINE) char = json.charCodeAt(++end);
-  const isInteger =
-    end > start && (char === Char.COMMA || char <= Char.SPACE) && (!hasLeadingZero || end === start + 1);
-  return isInteger ? end : afterMatch(json, start, SCALAR);
-}
-
-function afterSpace(json: string, start: number): number {
-  for (let at = start; ; at++) {
-    const char = json.charCodeAt(at);
-    if (char !== Char.SPACE && char !== Char.LINE_FEED && char !== Char.RETURN && char !== Char.TAB) return at;
-  }
-}
-
-function after(json: string, at: number, char: number): number {
-  if (json.charCodeAt(at) !== char) throw unexpected(at);
-  return at + 1;
-}
-
-function afterMatch(json: string, at: number, sticky: RegExp): number {
-  sticky.lastIndex = at;
-  if (!sticky.test(json)) throw unexpected(at);
-  return sticky.lastIndex;
-}
-
-function unexpected(position: number): SyntaxError {
-  return new SyntaxError(`invalid JSON at position ${position}`);
 }

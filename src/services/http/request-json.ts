@@ -6,8 +6,8 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { checkPropertyNames, PropertyNameTooLong } from '../../common/collections/untrusted-json.ts';
-import { skeletonOf } from './json-skeleton.ts';
-import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
+import { parseKeepingText, runSteps, type Steps } from './json-skeleton.ts';
+import { type IsKept, JsonText } from './json-text.ts';
 
 /** JSON shorter than this always parses quickly, so it is not checked against the limits before parsing. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
@@ -59,18 +59,19 @@ function* parseSteps(text: string, isKept: IsKept | undefined): Steps<unknown> {
   } catch (cause) {
     throw cause instanceof PropertyNameTooLong ? new InvalidJsonRequest(cause.message, { cause }) : cause;
   }
-  const parsed: unknown = JSON.parse(text.length < MIN_SCANNED_LENGTH ? text : yield* checkedSkeleton(text, isKept));
-  if (isKept !== undefined) yield* keepTextSteps(parsed, text, isKept);
+  let parsed: unknown;
+  if (text.length >= MIN_SCANNED_LENGTH) parsed = yield* parseWithinLimits(text, isKept);
+  else parsed = isKept === undefined ? JSON.parse(text) : yield* parseKeepingText(text, isKept);
   if (hasLongValue) checkNames(parsed);
   return parsed;
 }
 
-/** Returns the JSON without its record data. Throws if the remainder is too expensive to parse. */
-function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<string> {
+/** Throws if the JSON outside of the record data is too expensive to parse. */
+function* parseWithinLimits(json: string, isKept: IsKept = () => false): Steps<unknown> {
   const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
   const limits = { values: scale * MAX_VALUES, names: scale * MAX_NAMES };
-  const skeleton = yield* skeletonOf(json, isKept, limits);
-  if (skeleton !== undefined) return skeleton;
+  const parsed = yield* parseKeepingText(json, isKept, limits);
+  if (parsed !== undefined) return parsed;
   const excess = `${limits.values} values or ${limits.names} different property names`;
   throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
 }

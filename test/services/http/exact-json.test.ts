@@ -3,7 +3,8 @@ import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseTime } from '../../../src/client/offset-spec.ts';
-import { keepText, stringify } from '../../../src/services/http/json-text.ts';
+import { parseKeepingText, runSteps } from '../../../src/services/http/json-skeleton.ts';
+import { stringify } from '../../../src/services/http/json-text.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { avro, sharedRegistry } from '../schema-registry/support.ts';
 import { Client } from './websocket-client.ts';
@@ -145,12 +146,12 @@ test('parseTime rejects 30 February', () => {
   expect([parseTime('2024-02-29', 0), parseTime('2024-02-30', 0)]).toEqual([1_709_164_800_000, undefined]);
 });
 
-test('keepText finds the source text of each JSON value, using the last occurrence of a duplicate property', () => {
+test('parseKeepingText finds the source text of each JSON value, using the last occurrence of a duplicate property', () => {
   const values = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\[]{},: a') });
   const property = fc.property(values, values, fc.nat(2), (earlier, value, indent) => {
     const [first, last] = [earlier, value].map((each) => JSON.stringify(each, null, indent));
     const json = `{"a": ${first}, "a": {"v": ${first}, "\\u0076": ${last}}, "b": [${first}]}`;
-    const kept = keepText(JSON.parse(json), json, (path) => path.join() === 'a,v');
+    const kept = runSteps(parseKeepingText(json, (path) => path.join() === 'a,v'));
     expect(stringify(kept)).toBe(JSON.stringify({ a: { v: value }, b: [earlier] }));
   });
   fc.assert(property, { numRuns: 300, seed: 57 });

@@ -6,13 +6,12 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
-import { skeletonOf } from '../../../src/services/http/json-skeleton.ts';
+import { parseKeepingText, runSteps } from '../../../src/services/http/json-skeleton.ts';
 import { JsonText, stringify } from '../../../src/services/http/json-text.ts';
 import { isJsonValue } from '../../../src/services/http/json-values.ts';
 import { parseInSlices, parseRequestJson } from '../../../src/services/http/request-json.ts';
 import { JSON_SHAPES } from '../../fuzz/corpus/hostile.ts';
 
-const NO_LIMITS = { values: Infinity, names: Infinity };
 const SHAPES = ['many keys', 'many objects', 'white space', 'deep nesting'] as const;
 
 function succeeds(work: () => unknown): boolean {
@@ -25,7 +24,7 @@ function succeeds(work: () => unknown): boolean {
   }
 }
 
-test('skeletonOf accepts the same texts as JSON.parse', () => {
+test('parseKeepingText accepts the same texts as JSON.parse', () => {
   const piece = fc.constantFrom(...'{}[]",:\\ \t\n\r\f\u00a0\0-+.01eEux', '', 'true', 'null', '"a"', '\\u00e', '"a":');
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(2), piece), { maxLength: 2 });
   const property = fc.property(fc.jsonValue({ maxDepth: 3 }), fc.nat(1), damage, (value, indent, edits) => {
@@ -36,7 +35,8 @@ test('skeletonOf accepts the same texts as JSON.parse', () => {
     }
     const isJson = succeeds(() => JSON.parse(text));
     for (const isKept of [true, false])
-      expect(succeeds(() => [...skeletonOf(text, () => isKept, NO_LIMITS)])).toBe(isJson);
+      expect(succeeds(() => runSteps(parseKeepingText(text, () => isKept)))).toBe(isJson);
+    if (isJson) expect(JSON.parse(stringify(runSteps(parseKeepingText(text, () => true))))).toEqual(JSON.parse(text));
   });
   fc.assert(property, { numRuns: 5000, seed: 58 });
 });
@@ -55,13 +55,17 @@ test.each([
   '[',
   '{1:1}',
   '',
-])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
+])('parseKeepingText rejects %j', (text) => {
+  // Inside a kept value, `JSON.parse` never sees the text.
+  for (const json of [text, `{"kept":${text}}`])
+    expect(() => runSteps(parseKeepingText(json, () => true))).toThrow(SyntaxError);
+});
 
-test('skeletonOf omits values that are kept as raw text, and the omitted values do not count towards the JSON parsing limits', () => {
+test('values that are kept as raw text do not count towards the JSON parsing limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
-    skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
-  expect(within(8, 3)).toBe('{"a": [{"v": 0}, {"\\u0076": 0 }], "v": [3]}');
+    runSteps(parseKeepingText(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }));
+  expect(within(8, 3)).toEqual({ a: [{ v: new JsonText('[1,{"b":2}]') }, { v: new JsonText('{}') }], v: [3] });
   expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });
 

@@ -1,4 +1,5 @@
 /** A lossless JSON tree for schemas and values. `JSON.parse` would round numbers and reorder numeric property names. */
+import { JsonScanner } from '../../../common/collections/json-scanner.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 
@@ -16,7 +17,6 @@ export type JsonMap = Map<string, JsonTree>;
 
 /** Matches whitespace and comments. Comments are not valid JSON, but Avro's Java parser allows them in schemas. */
 const SPACE = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
-const TOKEN = /[{}[\]:,]|"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const LITERALS = new Map([
   ['true', true],
   ['false', false],
@@ -40,32 +40,24 @@ export function parseValue(text: string): JsonTree {
  * rejected; otherwise the last one wins.
  */
 export function parseJson(text: string, isValue = false): JsonTree {
-  let at = 0;
-  let start = 0;
-  const fail = () =>
+  const scanner = new JsonScanner(text);
+  const fail = ({ start } = scanner) =>
     invalidSchema(`invalid JSON at position ${start}: ${text.slice(start, start + 20) || 'unexpected end of input'}`);
   const next = (): string => {
-    for (SPACE.lastIndex = at; SPACE.test(text); ) at = SPACE.lastIndex;
-    start = at;
-    TOKEN.lastIndex = at;
-    const token = TOKEN.exec(text)?.[0] ?? '';
-    at += token.length;
-    return token;
+    for (SPACE.lastIndex = scanner.end; SPACE.test(text); ) scanner.end = SPACE.lastIndex;
+    scanner.next();
+    return scanner.text;
   };
   const string = (token: string): string => {
-    try {
-      if (token.startsWith('"')) return JSON.parse(token);
-    } catch {
-      // Parsing fails if the string literal contains an unknown escape sequence or a control character.
-    }
-    throw fail();
+    if (!token.startsWith('"') || !scanner.isScalar()) throw fail();
+    return JSON.parse(token);
   };
   function value(first: string, depth: number): JsonTree {
     checkDepth(depth, isValue ? invalidValue : invalidSchema);
     if (first !== '[' && first !== '{') {
       const literal = LITERALS.get(first);
       if (literal !== undefined) return literal;
-      return /^[-\d]/.test(first) ? new JsonNumber(first) : string(first);
+      return !first.startsWith('"') && scanner.isScalar() ? new JsonNumber(first) : string(first);
     }
     const [parts, end] = first === '[' ? [[] as JsonTree[], ']'] : [new Map<string, JsonTree>(), '}'];
     let token = next();
@@ -84,7 +76,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
     }
   }
   const tree = value(next(), 0);
-  if (next() !== '' || at < text.length) throw fail();
+  if (next() !== '') throw fail();
   return tree;
 }
 

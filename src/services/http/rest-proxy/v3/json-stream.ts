@@ -1,3 +1,5 @@
+import { depthChange, JsonScanner, Token } from '../../../../common/collections/json-scanner.ts';
+
 /** Thrown if an object is too large or the input is not a JSON object. */
 export class JsonStreamError extends Error {
   override readonly name = 'JsonStreamError';
@@ -17,8 +19,8 @@ export class JsonStream {
   #pieces: string[] = [];
   #pieceChars = 0;
   #depth = 0;
-  #isInString = false;
-  #isEscaped = false;
+  /** If the last chunk ended inside a string, the text that puts a scanner back into that state. */
+  #resumption = '';
 
   /** Throws `JsonStreamError` for objects longer than `maxChars` UTF-16 units. */
   constructor(maxChars: number) {
@@ -32,26 +34,21 @@ export class JsonStream {
 
   /** Adds bytes to the stream, and returns the text of each object that is now complete. */
   push(bytes: Buffer): string[] {
-    const text = this.#decode(bytes);
+    const text = this.#resumption + this.#decode(bytes);
+    const scanner = new JsonScanner(text);
     const found: string[] = [];
-    let start = 0;
-    for (let at = 0; at < text.length; at++) {
-      const char = text[at]!;
-      if (this.#isInString) {
-        if (this.#isEscaped) this.#isEscaped = false;
-        else if (char === '\\') this.#isEscaped = true;
-        else if (char === '"') this.#isInString = false;
-      } else if (this.#depth === 0) {
-        if (char === '{') this.#depth = 1;
-        else if (!/\s/.test(char))
-          throw new JsonStreamError(`a record must be a JSON object, but begins with '${char}'`);
-        start = at;
-      } else if (char === '"') this.#isInString = true;
-      else if (char === '{' || char === '[') this.#depth++;
-      else if (char === '}' || char === ']') {
-        this.#depth--;
-        if (this.#depth === 0) found.push(this.#whole(text.slice(start, at + 1)));
+    let start = this.#resumption.length;
+    this.#resumption = '';
+    for (let token = scanner.next(); token !== Token.END; token = scanner.next()) {
+      if (this.#depth === 0) {
+        const char = text[scanner.start]!;
+        if (/\s/.test(char)) continue;
+        if (char !== '{') throw new JsonStreamError(`a record must be a JSON object, but begins with '${char}'`);
+        ({ start } = scanner);
       }
+      this.#depth += depthChange(token);
+      if (this.#depth === 0) found.push(this.#whole(text.slice(start, scanner.end)));
+      else if (scanner.end > text.length) this.#resumption = scanner.isEscaped(text.length) ? '"\\' : '"';
     }
     if (this.#depth > 0) this.#keep(text.slice(start));
     return found;
