@@ -61,7 +61,7 @@ try {
     throughKills('ws', openSocket),
   );
   await scenario(
-    'a binary WebSocket that starts at the latest offset resumes after the broker is killed, even if no record had arrived before the kill',
+    'a WebSocket that starts at the latest offset resumes after the broker is killed, even if no record had arrived before the kill',
     () => fromLatest('latest'),
   );
   await scenario(
@@ -106,7 +106,7 @@ async function fromLatest(topic) {
   for (const partition of [0, 0, 1]) await post('/produce', { topic, partition, value: 'before' });
   const before = await consumeAll(topic);
   const page = await newPage();
-  await page.evaluate(openBinarySocket, `/topics/${topic}`);
+  await page.evaluate(openSocketAtLatest, `/topics/${topic}`);
   await until('the page to know its start offsets', () => page.evaluate(() => Object.keys(window.next).length === 2));
   await restart();
   for (const partition of [0, 1]) await post('/produce', { topic, partition, value: 'first' });
@@ -337,34 +337,23 @@ function openSocket(path) {
   connect();
 }
 
-/** Opens a binary WebSocket, which uses the frame format described in docs/http.md. */
-function openBinarySocket(path) {
+/** Opens a WebSocket that learns its start offsets from the `assigned` frame. */
+function openSocketAtLatest(path) {
   window.next = {};
   const connect = () => {
     const offsets = Object.entries(window.next).map(([partition, offset]) => `${partition}:${offset}`);
     const from = offsets.length === 0 ? 'latest' : offsets.join(',');
-    const socket = new WebSocket(`ws://${location.host}${path}/consume/ws?offset=${from}`, 'samsa.binary.v1');
-    socket.binaryType = 'arraybuffer';
-    socket.onopen = () => {
-      const permit = new DataView(new ArrayBuffer(5));
-      permit.setUint8(0, 0x10);
-      permit.setUint32(1, 1_000_000);
-      socket.send(permit);
-    };
+    const socket = new WebSocket(`ws://${location.host}${path}/consume/ws?offset=${from}`);
+    socket.onopen = () => socket.send(JSON.stringify({ type: 'permit', count: 1_000_000 }));
     socket.onmessage = ({ data }) => {
-      const view = new DataView(data);
-      const type = view.getUint8(0);
-      if (type === 0x22) {
-        for (let left = view.getInt32(1), at = 5; left > 0; left--, at += 12) {
-          window.next[view.getInt32(at)] = Number(view.getBigInt64(at + 4));
+      const frame = JSON.parse(data);
+      if (frame.type === 'assigned') {
+        for (const [partition, offset] of frame.offset.split(',').map((each) => each.split(':'))) {
+          window.next[partition] = Number(offset);
         }
-      } else if (type === 0x20) {
-        const [partition, offset] = [view.getInt32(1), Number(view.getBigInt64(5))];
-        const keyBytes = view.getInt32(23);
-        const valueAt = 27 + Math.max(0, keyBytes);
-        const value = new TextDecoder().decode(new Uint8Array(data, valueAt + 4, view.getInt32(valueAt)));
-        window.next[partition] = offset + 1;
-        window.got({ partition, offset, value });
+      } else if (frame.type === 'message') {
+        window.next[frame.partition] = frame.offset + 1;
+        window.got(frame);
       }
     };
     socket.onclose = () => setTimeout(connect, 200);

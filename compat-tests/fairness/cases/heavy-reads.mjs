@@ -105,8 +105,8 @@ async function post(url, body, type = 'application/json') {
 }
 
 /** Reads from a WebSocket until the first message or error frame arrives, and then keeps reading for a short time. */
-async function overWebSocket(url, protocol, permit) {
-  const socket = new WebSocket(url.replace('http', 'ws'), protocol, { maxPayload: 2 ** 30 });
+async function overWebSocket(url) {
+  const socket = new WebSocket(url.replace('http', 'ws'), { maxPayload: 2 ** 30 });
   let bytes = 0;
   socket.on('message', (data) => {
     bytes += data.length;
@@ -146,14 +146,7 @@ const ways = {
     checkedFetch(`${url}/topics/${topic}/stream?offset=earliest&format=json`, {
       signal: AbortSignal.timeout(5 * streamMs),
     }),
-  WebSocket: ({ url }, topic) =>
-    overWebSocket(`${url}/topics/${topic}/consume/ws?offset=earliest&format=json`, [], permit),
-  'binary WebSocket': ({ url }, topic) =>
-    overWebSocket(
-      `${url}/topics/${topic}/consume/ws?offset=earliest`,
-      'samsa.binary.v1',
-      Buffer.of(0x10, 0, 0, 39, 16),
-    ),
+  WebSocket: ({ url }, topic) => overWebSocket(`${url}/topics/${topic}/consume/ws?offset=earliest&format=json`),
   async 'REST Proxy'({ url }, topic) {
     const [type, instance] = ['application/vnd.kafka.v2+json', `${url}/consumers/rest/instances/one`];
     await post(`${url}/consumers/rest`, { name: 'one', format: 'json', 'auto.offset.reset': 'earliest' }, type);
@@ -165,7 +158,7 @@ const ways = {
   },
   queue: ({ url }, topic) =>
     checkedFetch(`${url}/queues/q/receive?topic=${topic}&max=10000&wait=3000&format=json`, { method: 'POST' }),
-  'queue WebSocket': ({ url }, topic) => overWebSocket(`${url}/queues/w/ws?topic=${topic}&format=json`, [], permit),
+  'queue WebSocket': ({ url }, topic) => overWebSocket(`${url}/queues/w/ws?topic=${topic}&format=json`),
 };
 
 /** Starts an embedded broker in a child process, with the same interface as `startSamsa`. */

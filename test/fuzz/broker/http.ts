@@ -132,21 +132,18 @@ function frameOf(first: number, payload: Buffer): Buffer {
 
 export const websocket = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async ({ name }) => {
-    for (const { path, json, binary } of [SOCKETS[0]!, ...SOCKETS, ...SOCKETS]) {
-      const isBinary = random.oneIn(2);
+    for (const { path, json } of [SOCKETS[0]!, ...SOCKETS, ...SOCKETS]) {
       const frames = Array.from({ length: 1 + random.below(6) }, () => {
         const value = random.one<object>(json);
-        const bytes = Buffer.from(random.one(binary).replaceAll(' ', ''), 'hex');
-        const valid = isBinary ? bytes : Buffer.from(JSON.stringify(value));
-        const damaged = isBinary ? random.mutated(bytes) : Buffer.from(damagedJson(random, value));
-        const payload = random.oneIn(2) ? valid : damaged;
-        const opcode = isBinary ? 2 : 1;
+        const payload = Buffer.from(random.oneIn(2) ? JSON.stringify(value) : damagedJson(random, value));
+        // Binary frames are invalid, whatever they contain.
+        const opcode = random.oneIn(8) ? 2 : 1;
         if (random.oneIn(10)) return frameOf(random.below(256), payload);
         if (!random.oneIn(5)) return frameOf(0x80 | opcode, payload);
         // Split the message into two WebSocket fragments, and send a ping frame between them.
         return Buffer.concat([
           frameOf(opcode, payload.subarray(0, 3)),
-          frameOf(0x89, bytes),
+          frameOf(0x89, payload.subarray(0, 20)),
           frameOf(0x80, payload.subarray(3)),
         ]);
       });
@@ -156,7 +153,7 @@ export const websocket = (broker: BrokerProcess, random: FuzzRandom): Promise<vo
         upgrade: 'websocket',
         'sec-websocket-version': '13',
         'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
-        'sec-websocket-protocol': isBinary ? 'samsa.binary.v1' : 'samsa.json.v1',
+        'sec-websocket-protocol': 'samsa.json.v1',
       });
       const response = await call(broker, upgrade, Buffer.concat([...frames, frameOf(0x88, Buffer.alloc(0))]));
       if (response.includes('UNKNOWN_SERVER_ERROR')) throw new Error(`UNKNOWN_SERVER_ERROR on ${path}`);

@@ -138,15 +138,13 @@ const consumerFrames = {
     { type: 'ack', id: '0:0' },
     { type: 'nack', id: '0:1' },
   ],
-  binary: ['10 00000005', '11 00000000 0000000000000000', '12 00000000 0000000000000001'],
 };
 
-/** WebSocket frames for the subprotocols `samsa.json.v1` and `samsa.binary.v1` (in hex); see docs/http.md. */
+/** WebSocket frames as described in docs/http.md. */
 export const SOCKETS = [
   {
     path: '/topics/NAME/produce/ws',
     json: [{ id: 1, ...record }],
-    binary: ['01 00000001 ffffffff ffffffffffffffff 000000016b 0000000176 00000001 0000000168 ffffffff'],
   },
   { path: '/topics/NAME/consume/ws?offset=earliest&ack=true', ...consumerFrames },
   { path: '/topics/NAME/consume/ws?offset=earliest&group=NAME', ...consumerFrames },
@@ -156,6 +154,5 @@ export const SOCKETS = [
       { type: 'permit', count: 5 },
       { type: 'acknowledge', receipt: 'a', outcome: 'release' },
     ],
-    binary: ['10 00000005'],
   },
 ];

@@ -13,8 +13,8 @@ export class Client {
     this.socket = new WebSocket(url.replace('http:', 'ws:'), protocol === undefined ? [] : [protocol]);
     onTestFinished(() => this.socket.terminate());
     this.socket.on('error', () => {});
-    this.socket.on('message', (data, isBinary) => {
-      this.#frames.push(isBinary ? data : JSON.parse(data.toString()));
+    this.socket.on('message', (data) => {
+      this.#frames.push(JSON.parse(data.toString()));
       this.#wake();
     });
   }
@@ -26,8 +26,8 @@ export class Client {
   }
 
   /** Opens a consumer that is not part of a group, and waits until the server has sent its start position. */
-  static async consume(url: string, protocol?: string): Promise<Client> {
-    const client = await Client.open(url, protocol);
+  static async consume(url: string): Promise<Client> {
+    const client = await Client.open(url);
     await client.next();
     return client;
   }

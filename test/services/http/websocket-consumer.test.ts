@@ -8,8 +8,7 @@ import type { HttpContext } from '../../../src/services/http/context.ts';
 import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
 import type { TopicReader } from '../../../src/services/http/topic-reader.ts';
 import { WebSocketConsumer } from '../../../src/services/http/websocket/consumer.ts';
-import { jsonWire } from '../../../src/services/http/websocket/json.ts';
-import type { Delivery } from '../../../src/services/http/websocket/wire.ts';
+import type { Delivery } from '../../../src/services/http/websocket/frames.ts';
 import { eventually } from '../../support/eventually.ts';
 import { sharedHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
@@ -49,7 +48,7 @@ class OpenSocket extends EventEmitter {
  * Creates a consumer whose reader returns the entries of `reads` in order. The consumer has enough permits to receive
  * all the messages.
  */
-function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonWire()): WebSocketConsumer {
+function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketConsumer {
   const offsets = new Map(reads.flat().map(({ partition }) => [partition, 0]));
   const reader = {
     offsets,
@@ -60,7 +59,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonW
     },
   };
   const consumer = new WebSocketConsumer({
-    ...{ socket: socket as unknown as WebSocket, wire, acknowledges: true },
+    ...{ socket: socket as unknown as WebSocket, format: 'text', acknowledges: true },
     context: {
       clock: new SystemClock(),
       scheduler: new Scheduler(new SystemClock()),
@@ -90,14 +89,20 @@ async function serveUntilUnspeakable(
     if (type !== 'message') return;
     queueMicrotask(() => socket.emit('message', Buffer.from(JSON.stringify({ type: response, id })), false));
   };
-  const wire = jsonWire();
-  const consumer = consumerOf(socket, reads, {
-    ...wire,
-    message(delivery, executor) {
-      if (isUnspeakable(delivery)) throw new RangeError('Maximum call stack size exceeded');
-      return wire.message(delivery, executor);
+  // Only the encoder reads the timestamp.
+  const failing = (message: ConsumedMessage): ConsumedMessage => ({
+    ...message,
+    get timestamp() {
+      const id = `${message.partition}:${message.offset}`;
+      const redelivery = socket.sent.filter((frame) => JSON.parse(frame).id === id).length;
+      if (isUnspeakable({ message, redelivery })) throw new RangeError('Maximum call stack size exceeded');
+      return message.timestamp;
     },
   });
+  const consumer = consumerOf(
+    socket,
+    reads.map((messages) => messages.map(failing)),
+  );
   await consumer.serve();
   expect(JSON.parse(socket.sent.at(-1)!).type).toBe('problem');
   return consumer;

@@ -9,6 +9,13 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
+test('the subprotocol is optional, and a client that offers only others cannot connect', async () => {
+  const path = `${(await startHttp()).url}/topics/t/produce/ws`;
+  expect((await Client.open(path, 'samsa.json.v1')).socket.protocol).toBe('samsa.json.v1');
+  expect((await Client.open(path)).socket.protocol).toBe('');
+  await expect(Client.open(path, 'other')).rejects.toThrow('Server sent no subprotocol');
+});
+
 test.each(['produce', 'consume'])('a cross-origin page cannot open a %s WebSocket', async (side) => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't' });
@@ -106,6 +113,7 @@ describe('a WebSocket consumer', () => {
 
   test.each([
     ['invalid JSON', '{'],
+    ['a binary frame', Buffer.from('{"type":"permit","count":1}')],
     ['a frame of an unknown type', '{"type":"pause"}'],
     ['an acknowledgement of an undelivered record', '{"type":"ack","id":"0:7"}'],
     ['an acknowledgement with several offsets', '{"type":"ack","id":"0:0,0:1"}'],

@@ -3,7 +3,6 @@
  * disconnects.
  */
 import type { WebSocket } from 'ws';
-import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
@@ -13,8 +12,7 @@ import { converted, messageText } from '../message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { mapInSlices } from '../sliced-json.ts';
-import { frameReader, jsonWire } from '../websocket/json.ts';
-import { endWith, MAX_PERMITS, send } from '../websocket/wire.ts';
+import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
 import { Receipts } from './receipts.ts';
 import type { Subscription } from './shared-consumers.ts';
 
@@ -74,8 +72,6 @@ export class WebSocketWorker {
    */
   async serve(): Promise<void> {
     const { socket, client, subscription, format, signal, executor, scheduler } = this.#options;
-    if (socket.protocol.includes('binary'))
-      throw new KafkaError('INVALID_REQUEST', 'queues support only the JSON format');
     const consumer = new ShareConsumer(client.cluster, subscription);
     const { random } = client.cluster.ports;
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
@@ -122,7 +118,7 @@ export class WebSocketWorker {
       this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
       this.#wake();
     } catch (failure) {
-      endWith(socket, jsonWire(), failure);
+      endWith(socket, failure);
     }
   }
 

@@ -21,9 +21,8 @@ import {
 import { documented, failures } from '../open-api/schemas.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
-import { jsonWire } from '../websocket/json.ts';
+import { endWith } from '../websocket/frames.ts';
 import { watch } from '../websocket/watch.ts';
-import { endWith } from '../websocket/wire.ts';
 import { Receipts } from './receipts.ts';
 import { type Caller, SharedConsumers, type Subscription } from './shared-consumers.ts';
 import { WebSocketWorker } from './websocket-worker.ts';
@@ -175,7 +174,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         });
       } catch (failure) {
         socket.resume();
-        endWith(socket, jsonWire(), failure);
+        endWith(socket, failure);
       }
     },
   );

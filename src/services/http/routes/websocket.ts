@@ -3,27 +3,22 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import websocket from '@fastify/websocket';
 import type { FastifyInstance } from 'fastify';
-import type { WebSocket } from 'ws';
 import { hasUnfinishedResponse } from '../../../common/platform/network/node-internals.ts';
 import type { HttpContext } from '../context.ts';
-import type { ValueFormat } from '../json-values.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { TopicReader } from '../topic-reader.ts';
-import { binaryWire } from '../websocket/binary.ts';
 import { WebSocketConsumer } from '../websocket/consumer.ts';
-import { jsonWire } from '../websocket/json.ts';
+import { endWith, offsetsFrame } from '../websocket/frames.ts';
 import { type ConsumerQuery, consumerQuery, serveMember } from '../websocket/member.ts';
 import { serveProducer } from '../websocket/producer.ts';
 import { watch } from '../websocket/watch.ts';
-import { endWith, type Wire } from '../websocket/wire.ts';
 
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
 
-/** WebSocket subprotocols. JSON is the default. */
-const BINARY = 'samsa.binary.v1';
-const JSON_TEXT = 'samsa.json.v1';
+/** The only subprotocol. Clients need not request it. */
+const SUBPROTOCOL = 'samsa.json.v1';
 /** Options missing from the `ws` type definitions. `closeTimeout` limits the close handshake, in milliseconds. */
 const UNTYPED_OPTIONS = { closeTimeout: 2000 };
 
@@ -35,13 +30,9 @@ export async function acceptWebSockets(app: FastifyInstance, { config }: HttpCon
       maxPayload: config.httpRequestMaxBytes,
       perMessageDeflate: false,
       ...UNTYPED_OPTIONS,
-      handleProtocols: (offered) => [BINARY, JSON_TEXT].find((each) => offered.has(each)) ?? false,
+      handleProtocols: (offered) => offered.has(SUBPROTOCOL) && SUBPROTOCOL,
     },
   });
-}
-
-function wireOf({ protocol }: WebSocket, format: ValueFormat = 'text'): Wire {
-  return protocol === BINARY ? binaryWire : jsonWire(format);
 }
 
 export function webSocketRoutes(app: FastifyInstance, context: HttpContext): void {
@@ -56,7 +47,6 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         socket,
         share,
         scheduler: context.scheduler,
-        wire: wireOf(socket),
         client: context.clientOf(request),
         topic: request.params.name,
         maxBytes: config.httpRequestMaxBytes,
@@ -76,8 +66,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
       const { query } = request;
       const topic = request.params.name;
-      const wire = wireOf(socket, query.format);
-      const options = { socket, wire, context, signal: abortSignalOf(socket, stopping) };
+      const options = { socket, format: query.format ?? 'text', context, signal: abortSignalOf(socket, stopping) };
       // Do not read frames until the topic has been looked up.
       socket.pause();
       try {
@@ -89,13 +78,13 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
         // Send the starting offsets right away. A client that has to reconnect before receiving its first message can
         // then resume without missing any messages.
-        void consumer.send(wire.assigned(reader.offsets));
+        void consumer.send(offsetsFrame('assigned', reader.offsets));
         consumer.assign(reader);
         socket.resume();
         await consumer.serve();
       } catch (failure) {
         socket.resume();
-        endWith(socket, wire, failure);
+        endWith(socket, failure);
       }
     },
   );

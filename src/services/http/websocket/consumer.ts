@@ -2,17 +2,28 @@ import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
+import type { ValueFormat } from '../json-values.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import type { TopicReader } from '../topic-reader.ts';
+import {
+  type ConsumerFrame,
+  type Delivery,
+  endWith,
+  MAX_PERMITS,
+  messageFrame,
+  offsetsFrame,
+  readConsumerFrame,
+  send,
+} from './frames.ts';
 import { Unacknowledged } from './unacknowledged.ts';
-import { type ConsumerFrame, type Delivery, endWith, type Frame, MAX_PERMITS, send, type Wire } from './wire.ts';
 
 /** The maximum number of messages per read, even if the client has granted permits for more. */
 const MAX_MESSAGES_PER_READ = 500;
 
 export interface ConsumerOptions {
   readonly socket: WebSocket;
-  readonly wire: Wire;
+  /** How keys and values are rendered. */
+  readonly format: ValueFormat;
   /** Whether the client acknowledges messages. */
   readonly acknowledges: boolean;
   readonly context: HttpContext;
@@ -40,7 +51,7 @@ export class WebSocketConsumer {
   #permits = 0;
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());
-  readonly #positionUpdates = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
+  readonly #positionUpdates = new Coalesced(() => this.send(offsetsFrame('position', this.#kept)));
   /** Wakes the delivery loop when delivery can resume or there is something new to read. */
   #wake: () => void = () => {};
   /** Interrupts the read in progress when a message must be redelivered. */
@@ -48,12 +59,12 @@ export class WebSocketConsumer {
 
   constructor(options: ConsumerOptions) {
     this.#options = options;
-    const { socket, wire, signal } = options;
+    const { socket, signal } = options;
     socket.on('message', (data: Buffer, isBinary) => {
       // Ignore frames once the socket is closing.
       if (socket.readyState !== socket.OPEN) return;
       try {
-        this.#take(wire.readConsumer(data, isBinary));
+        this.#take(readConsumerFrame(data, isBinary));
       } catch (failure) {
         this.end(failure);
       }
@@ -101,12 +112,12 @@ export class WebSocketConsumer {
 
   /** Sends an error frame to the client and closes the socket. */
   end(failure: unknown): void {
-    endWith(this.#options.socket, this.#options.wire, failure);
+    endWith(this.#options.socket, failure);
     this.#interrupt();
     this.#wake();
   }
 
-  send(frame: Frame): Promise<void> {
+  send(frame: string): Promise<void> {
     return send(this.#options.socket, frame);
   }
 
@@ -169,13 +180,13 @@ export class WebSocketConsumer {
   }
 
   /** Encodes the deliveries as frames. Rejects if a message cannot be encoded. */
-  #framesOf(deliveries: readonly Delivery[]): Promise<Frame[]> {
-    const { wire, context } = this.#options;
-    return mapInSlices(deliveries, (each) => wire.message(each, context.executor), context.scheduler);
+  #framesOf(deliveries: readonly Delivery[]): Promise<string[]> {
+    const { format, context } = this.#options;
+    return mapInSlices(deliveries, (each) => messageFrame(each, format, context.executor), context.scheduler);
   }
 
   /** Resolves once all frames have been written to the socket. */
-  #deliver(deliveries: readonly Delivery[], frames: readonly Frame[]): Promise<void> {
+  #deliver(deliveries: readonly Delivery[], frames: readonly string[]): Promise<void> {
     const { acknowledges } = this.#options;
     let sent = Promise.resolve();
     for (const [at, { message, redelivery }] of deliveries.entries()) {

@@ -11,6 +11,7 @@ import { closedObject, groupId, isolation, partitionList, startOffset, valueForm
 import { groupOffsets } from '../open-reader.ts';
 import { startingOffsets, TopicReader } from '../topic-reader.ts';
 import { type ConsumerOptions, WebSocketConsumer } from './consumer.ts';
+import { offsetsFrame } from './frames.ts';
 
 export const consumerQuery = closedObject([], {
   offset: { ...startOffset, default: 'latest' },
@@ -36,12 +37,12 @@ export async function serveMember(
   topic: string,
   query: ConsumerQuery,
   client: LocalClient,
-  options: Pick<ConsumerOptions, 'socket' | 'wire' | 'context' | 'signal'>,
+  options: Pick<ConsumerOptions, 'socket' | 'format' | 'context' | 'signal'>,
 ): Promise<void> {
   rejectInvalidGroupOptions(query);
   await client.topicMetadata(topic, { allowAutoTopicCreation: false });
   const { group, offset, isolation } = query;
-  const { socket, wire, signal } = options;
+  const { socket, signal } = options;
   const { clock, config } = options.context;
   const left = new AbortController();
   const leave = (): void => left.abort();
@@ -66,7 +67,7 @@ export async function serveMember(
       const starts = await groupOffsets(client, topic, committed, resets);
       for (const [partition, start] of starts) kept.set(partition, start);
       if (starts.size > 0) read(new Map([...consumer.delivered, ...starts]));
-      void consumer.send(wire.assigned(consumer.position(), formatMember(membership.committer)));
+      void consumer.send(offsetsFrame('assigned', consumer.position(), formatMember(membership.committer)));
     },
     onRevoking(partitions) {
       const lost = new Set(partitions);
@@ -76,7 +77,7 @@ export async function serveMember(
     },
     onRevoked(offsets, isCommitted) {
       const committed = isCommitted ? offsets : new Map([...kept].filter(([partition]) => offsets.has(partition)));
-      void consumer.send(wire.revoked(committed));
+      void consumer.send(offsetsFrame('revoked', committed));
     },
   });
   const consumer = new WebSocketConsumer({

@@ -3,18 +3,16 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
-import { problemOf } from '../problem.ts';
 import { produceEach } from '../produce-each.ts';
 import type { Admitted } from '../server/admission.ts';
 import { mapInSlices } from '../sliced-json.ts';
-import { type ProducerFrame, send, type Wire } from './wire.ts';
+import { type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
 const MAX_WAITING = 1000;
 
 export interface ProducerOptions {
   readonly socket: WebSocket;
-  readonly wire: Wire;
   readonly client: LocalClient;
   readonly topic: string;
   readonly scheduler: Scheduler;
@@ -31,7 +29,7 @@ export interface ProducerOptions {
  * Produces one record per frame and responds in order. Records that arrive during a write are batched into the next
  * write.
  */
-export function serveProducer({ socket, wire, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
+export function serveProducer({ socket, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
   /** Frames are queued here and parsed later in time slices, because a single socket read can contain 10,000 frames. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
@@ -39,10 +37,10 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
   socket.on('message', (data: Buffer, isBinary) => {
     if (socket.readyState !== socket.OPEN) return;
     if (share.grow(data.length)) {
-      waiting.push(() => wire.readRecord(data, isBinary));
+      waiting.push(() => readProducerFrame(data, isBinary));
       waitingBytes += data.length;
     } else {
-      const { id } = wire.readRecord(data, isBinary);
+      const { id } = readProducerFrame(data, isBinary);
       waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', MEMORY_LIMIT_REACHED) }));
     }
     if (waiting.length >= MAX_WAITING || waitingBytes >= maxBytes) socket.pause();
@@ -60,10 +58,7 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
       const records = taken.map(({ message }) => message);
       const sent: Promise<void>[] = [];
       const respond = (result: ProduceOutcome | Error, at: number): void => {
-        const { id } = taken[at]!;
-        sent.push(
-          send(socket, result instanceof Error ? wire.refused(id, problemOf(result)) : wire.written(id, result)),
-        );
+        sent.push(send(socket, resultFrame(taken[at]!.id, result)));
       };
       await mapInSlices(await produceEach(client, topic, records), respond, scheduler);
       // Backpressure: resume reading only after the responses have been sent.

@@ -1,7 +1,7 @@
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
 import { messageBytes } from '../messages.ts';
-import type { Delivery } from './wire.ts';
+import type { Delivery } from './frames.ts';
 
 /** The maximum number of unacknowledged messages. */
 const MAX_MESSAGES = 1000;

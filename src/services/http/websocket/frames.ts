@@ -1,0 +1,152 @@
+/** The frames of the WebSocket API. Each one is a JSON object; docs/http.md describes them. */
+
+import type { WebSocket } from 'ws';
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { ProduceOutcome } from '../../../client/delivery.ts';
+import type { ConsumedMessage, Message } from '../../../client/messages.ts';
+import type { Executor } from '../../../common/platform/workers/executor.ts';
+import { isJsonValue, type ValueFormat } from '../json-values.ts';
+import { converted, messageText } from '../message-texts.ts';
+import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
+import { formatOffsets, parseOffsets } from '../offset-vector.ts';
+import { record } from '../open-api/schemas.ts';
+import { problemOf } from '../problem.ts';
+import { InvalidJsonRequest, parseRequestJson } from '../request-json.ts';
+import { Schemas } from '../schemas.ts';
+
+/**
+ * The maximum number of outstanding permits per client. Each permit that the client grants allows the broker to deliver
+ * one message.
+ */
+export const MAX_PERMITS = 1_000_000;
+
+/** Close codes (RFC 6455, 7.4.1). */
+const POLICY_VIOLATION = 1008;
+const INTERNAL_ERROR = 1011;
+
+/** A record to produce, with a client-chosen ID. */
+export interface ProducerFrame {
+  readonly id?: string | number | undefined;
+  /** The message, or an error if the record is invalid. */
+  readonly message: Message | Error;
+}
+
+export type ConsumerFrame =
+  | { readonly type: 'permit'; readonly count: number }
+  | { readonly type: 'ack' | 'nack'; readonly partition: number; readonly offset: number };
+
+export interface Delivery {
+  readonly message: ConsumedMessage;
+  /** How many times the client has rejected the message. */
+  readonly redelivery: number;
+}
+
+type JsonConsumerFrame =
+  | { readonly type: 'permit'; readonly count: number }
+  | { readonly type: 'ack' | 'nack'; readonly id: string };
+
+const readRecord = frameReader<JsonRecord & { readonly id?: string | number }>({
+  ...record,
+  properties: { id: { type: ['string', 'integer'] }, ...record.properties },
+});
+
+const readConsumer = frameReader<JsonConsumerFrame>({
+  type: 'object',
+  properties: { type: { enum: ['permit', 'ack', 'nack'] } },
+  required: ['type'],
+  // Select the schema by `type`, so that validation errors refer to the intended frame type.
+  discriminator: { propertyName: 'type' },
+  oneOf: [
+    {
+      properties: { type: { const: 'permit' }, count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } },
+      required: ['type', 'count'],
+      additionalProperties: false,
+    },
+    {
+      properties: { type: { enum: ['ack', 'nack'] }, id: { type: 'string', pattern: '^[0-9]{1,10}:[0-9]{1,16}$' } },
+      required: ['type', 'id'],
+      additionalProperties: false,
+    },
+  ],
+});
+
+export function readProducerFrame(data: Buffer, isBinary: boolean): ProducerFrame {
+  let id: string | number | undefined;
+  try {
+    const { id: given, ...record } = readRecord(data, isBinary);
+    id = given;
+    return { id, message: toMessage(record) };
+  } catch (failure) {
+    return { id, message: toKafkaError(failure) };
+  }
+}
+
+/** Throws INVALID_REQUEST for an invalid frame. */
+export function readConsumerFrame(data: Buffer, isBinary: boolean): ConsumerFrame {
+  const frame = readConsumer(data, isBinary);
+  if (frame.type === 'permit') return frame;
+  const [[partition, offset] = [-1, -1]] = parseOffsets(frame.id);
+  return { type: frame.type, partition, offset };
+}
+
+/** The response to the producer frame with the given ID. */
+export function resultFrame(id: ProducerFrame['id'], result: ProduceOutcome | Error): string {
+  return JSON.stringify(
+    result instanceof Error ? { id, problem: problemOf(result) } : { id, ...toJsonOutcome(result) },
+  );
+}
+
+/** @param executor used to convert large messages off the event loop */
+export function messageFrame(
+  { message, redelivery }: Delivery,
+  format: ValueFormat,
+  executor: Executor,
+): string | Promise<string> {
+  const before = { type: 'message', id: `${message.partition}:${message.offset}`, redelivery: redelivery || undefined };
+  return converted(messageText, { before, message, format }, executor);
+}
+
+/**
+ * A frame with the next offset of each partition: the acknowledged position, the partitions assigned to the client, or
+ * those revoked from it.
+ * @param member the token that identifies the group member in transactions
+ */
+export function offsetsFrame(
+  type: 'position' | 'assigned' | 'revoked',
+  offsets: ReadonlyMap<number, number>,
+  member?: string,
+): string {
+  return JSON.stringify({ type, offset: formatOffsets(offsets), member });
+}
+
+/** Returns a parser for frames that match the schema. It throws INVALID_REQUEST for any other frame. */
+export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean) => T {
+  const read = new Schemas({ discriminator: true }).reader(schema, 'the frame');
+  return (data, isBinary) => {
+    if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame must be JSON text, not binary');
+    let frame: unknown;
+    try {
+      frame = parseRequestJson(data.toString(), isJsonValue);
+    } catch (cause) {
+      if (cause instanceof InvalidJsonRequest) throw cause;
+      throw new KafkaError('INVALID_REQUEST', 'a frame is not JSON', { cause });
+    }
+    return read(frame) as T;
+  };
+}
+
+/** Resolves once the frame has been sent or the client has disconnected. */
+export function send(socket: WebSocket, frame: string): Promise<void> {
+  return new Promise((resolve) => socket.send(frame, () => resolve()));
+}
+
+/**
+ * Sends the error and closes the socket, with 1008 for a client error and 1011 for a server error. Does nothing if the
+ * socket is already closing, and does not wait for the client.
+ */
+export function endWith(socket: WebSocket, failure: unknown): void {
+  if (socket.readyState !== socket.OPEN) return;
+  const problem = problemOf(failure);
+  void send(socket, JSON.stringify({ type: 'problem', problem }));
+  socket.close(problem.status < 500 ? POLICY_VIOLATION : INTERNAL_ERROR, problem.error);
+}
