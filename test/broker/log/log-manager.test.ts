@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+import { previousBrokerEpoch } from '../../../src/broker/metadata/directories/clean-shutdown.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -97,8 +98,8 @@ describe('LogManager', () => {
       'partition.metadata',
     ]);
 
+    expect(previousBrokerEpoch(fs, ['/data'])).toBe(14);
     const again = await open();
-    expect(again.previousBrokerEpoch).toBe(14);
     expect(await fs.exists('/data/.kafka_cleanshutdown')).toBe(false);
     expect([...again.all()].map(({ topicPartition }) => topicPartition)).toEqual([
       ORDERS,
@@ -114,13 +115,13 @@ describe('LogManager', () => {
   });
 
   it('recovers every log after a crash', async () => {
-    const { open } = bench();
+    const { fs, open } = bench();
     const logs = await open();
     const many = Array.from({ length: 10 }, (_, partition) => ({ topic: 't', partition }));
     for (const tp of many) await append(await logs.getOrCreate(tp, TOPIC_ID), batch(values('v', tp.partition + 1)));
+    expect(previousBrokerEpoch(fs, ['/data'])).toBe(-1);
     const again = await open();
     expect(many.map((tp) => again.get(tp)!.logEndOffset)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    expect(again.previousBrokerEpoch).toBe(-1);
     await again.close();
   });
 

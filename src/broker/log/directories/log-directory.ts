@@ -4,7 +4,7 @@ import { type FileSystem, replacedBy } from '../../../common/platform/files/file
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
-import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH, parseCleanShutdown } from './clean-shutdown.ts';
+import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
 import { offsetOfKept, parseDirectoryName } from './file-names.ts';
 
@@ -50,7 +50,6 @@ export class LogDirectory {
   #wasCleanlyClosed = false;
   /** The names of the partitions that the high watermark checkpoint listed at startup. */
   #checkpointedAtStart: ReadonlySet<string> = new Set();
-  #previousBrokerEpoch = -1;
   #keptWrites = false;
   #epochBeforeKill = NO_BROKER_EPOCH;
   #hasRecordedEpoch = false;
@@ -98,11 +97,6 @@ export class LogDirectory {
   /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
   get keptWrites(): boolean {
     return this.#keptWrites;
-  }
-
-  /** The broker epoch stored in the clean shutdown marker, or −1 if no epoch was stored. */
-  get previousBrokerEpoch(): number {
-    return this.#previousBrokerEpoch;
   }
 
   /** The broker epoch of the previous process, if all of its writes survived; otherwise −1. */
@@ -209,10 +203,8 @@ export class LogDirectory {
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
     this.#checkpointedAtStart = new Set(this.#checkpoints.get(HIGH_WATERMARKS)!.keys());
-    const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
-    if (marker !== null) {
+    if (this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`) !== null) {
       this.#wasCleanlyClosed = true;
-      this.#previousBrokerEpoch = parseCleanShutdown(marker.toString());
       await this.#fs.remove(`${this.path}/${CLEAN_SHUTDOWN}`);
       await this.#fs.syncDirectory(this.path);
     }
@@ -243,7 +235,7 @@ export class LogDirectory {
     }
     // After a crash, the entries for the partition directories may not have reached the disk yet. Flush them now,
     // because the metadata will assume that these logs exist.
-    if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
+    if (!this.#wasCleanlyClosed && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
   }
 

@@ -234,14 +234,6 @@ export class LogManager {
   }
 
   /**
-   * The broker epoch at the last clean shutdown; −1 if any directory lacks a clean shutdown marker, for instance after
-   * a crash.
-   */
-  get previousBrokerEpoch(): number {
-    return Math.min(...this.#directories.all.map(({ previousBrokerEpoch }) => previousBrokerEpoch));
-  }
-
-  /**
    * @param directoryId the preferred log directory; default: any
    * @returns rejects with INCONSISTENT_TOPIC_ID if the existing log has another topic ID, or with KAFKA_STORAGE_ERROR
    */
