@@ -252,12 +252,6 @@ export const suites = {
     programs: ['../bench/bench.mjs'],
     short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
   },
-  durability: {
-    does: 'a broker is stopped and killed under load; librdkafka finds each record once',
-    tier: 'gate',
-    programs: ['durability/durability.mjs'],
-    short: 'RECORDS=60000 KILLS=1',
-  },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
     tier: 'gate',

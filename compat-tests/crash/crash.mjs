@@ -109,6 +109,10 @@ async function directory(seed, data, kills) {
     totals.acknowledged += partitions.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
     totals.commits += commits.acknowledged;
     await broker.stop({ keepData: true });
+    // A graceful shutdown must keep everything too, and the next startup skips log recovery.
+    broker = await startSamsa({ home, settings });
+    await check(broker, partitions, commits);
+    await broker.stop({ keepData: true });
     console.log(`# seed ${seed}: ${kills} kills, ${partitions.map(({ name, next }) => `${name} ${next}`).join(', ')}`);
   } catch (error) {
     await broker.kill();
