@@ -2,14 +2,13 @@
  * Prerequisites of `npm start`, `npm test` and the other commands: dependencies that match the lock file, and an
  * up-to-date build. Uses only Node built-ins, since nothing is installed yet when it runs.
  */
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { refreshIndexes } from './indexes.mjs';
+import { npm, root, stop } from './project.mjs';
 
-export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+export { root };
 
 /** The inputs of the `dist/` build. */
 const sources = [
@@ -20,7 +19,6 @@ const sources = [
   'package-lock.json',
   'tsconfig.json',
   'scripts/build',
-  'scripts/build.mjs',
   'scripts/build-console.mjs',
 ];
 
@@ -32,58 +30,15 @@ export function ensureInstalled() {
   npm(['ci', '--include=dev'], root);
 }
 
-/** Runs npm in a directory, and exits if it fails. */
-export function npm(given, cwd) {
-  const args = [...given, '--no-audit', '--no-fund', '--loglevel=warn'];
-  // When this script is run through npm, `npm_execpath` holds the path of that npm. Otherwise, use the npm on the PATH.
-  const cli = process.env.npm_execpath;
-  const viaNpm = cli !== undefined && /npm-cli\.[cm]?js$/.test(cli);
-  const command = viaNpm ? process.execPath : process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  // Redirect npm's output to stderr, because stdout is reserved for the output of the user's command, such as the
-  // broker log or the test summary.
-  const stdio = ['ignore', 2, 2];
-  const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
-    cwd,
-    // Turn off npm's dry-run and global options, which this process inherits when it is run as a script by `npm pack
-    // --dry-run` or `npm install --global .`.
-    env: { ...process.env, npm_config_dry_run: 'false', npm_config_global: 'false' },
-    stdio,
-    shell: !viaNpm && command !== 'npm',
-  });
-  if (done.error !== undefined) throw done.error;
-  if (done.status !== 0)
-    stop(`npm ${given[0]} failed (exit code ${done.status ?? done.signal}); its output above explains why.`);
-}
-
 /** Builds `dist/` if it is missing or out of date. */
 export async function ensureBuilt() {
   refreshIndexes();
   const stamp = join(root, 'dist', '.sources');
   const wanted = hashOfSources();
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
-  const { build } = await import('./build.mjs');
+  const { build } = await import('./build/dist.mjs');
   await build();
   writeFileSync(stamp, wanted);
-}
-
-/**
- * Returns the cache directory for `key`, calling `fill` to populate it on first use. Safe to call from several
- * processes concurrently. `npm ci` clears the cache.
- */
-export async function cached(name, key, fill) {
-  const directory = join(root, 'node_modules', '.cache', 'samsa', `${name}-${key.slice(0, 16)}`);
-  if (existsSync(directory)) return directory;
-  const unfinished = `${directory}.${process.pid}`;
-  mkdirSync(unfinished, { recursive: true });
-  try {
-    await fill(unfinished);
-    renameSync(unfinished, directory);
-  } catch (failure) {
-    if (!existsSync(directory)) throw failure;
-  } finally {
-    rmSync(unfinished, { recursive: true, force: true });
-  }
-  return directory;
 }
 
 function requireNode() {
@@ -120,9 +75,4 @@ function addToHash(hash, path) {
     return;
   }
   for (const { name } of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) addToHash(hash, `${path}/${name}`);
-}
-
-function stop(sentence) {
-  console.error(`samsa: ${sentence}`);
-  process.exit(1);
 }

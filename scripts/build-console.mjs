@@ -6,8 +6,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
-import { root } from './bootstrap.mjs';
 import { licensesOf, packagesOf } from './build/packages.mjs';
+import { root } from './project.mjs';
 
 /** The limit for the total gzipped size of all files. */
 const MAX_COMPRESSED_BYTES = 350_000;

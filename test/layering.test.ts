@@ -228,6 +228,11 @@ describe('layering', () => {
 
   test('imports follow the layering rules', () => expect(forbiddenImports(graph)).toEqual([]));
   test('there are no import cycles', () => expect(cycles(graph)).toEqual([]));
+  test('there are no import cycles in scripts/', () => {
+    const scripts = importsOf(sourcesIn('scripts'), (path) => readFileSync(join(root, path), 'utf8'));
+    expect(scripts.get('scripts/bootstrap.mjs')).toContain('scripts/build/dist.mjs');
+    expect(cycles(scripts)).toEqual([]);
+  });
   test('files, sockets and timers are accessed only through the platform interfaces', () =>
     expect(restrictedModuleUses(graph)).toEqual([]));
   test('time, event loop scheduling and random numbers come only from the platform interfaces', () => {
@@ -317,10 +322,12 @@ describe('layering', () => {
       'src/broker/log/b.ts': "import { type C } from './c.ts';",
       'src/broker/log/c.ts': "export { a } from './a.ts';",
       'src/broker/log/d.ts': "import './a.ts'; import './d.ts';",
+      'scripts/e.mjs': "await import('./e.mjs');",
     };
     expect(cycles(graphOf(planted))).toEqual([
       'src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/c.ts → src/broker/log/a.ts',
       'src/broker/log/d.ts → src/broker/log/d.ts',
+      'scripts/e.mjs → scripts/e.mjs',
     ]);
   });
 
@@ -362,7 +369,7 @@ describe('layering', () => {
 
 function sourcesIn(folder: string): string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts'))
+    .filter((path) => isInternal(path) && !path.includes('node_modules'))
     .map((path) => `${folder}/${path.replaceAll('\\', '/')}`)
     .sort();
 }
@@ -397,7 +404,7 @@ function resolve(from: string, specifier: string): string {
 }
 
 function isInternal(path: string): boolean {
-  return path.endsWith('.ts');
+  return path.endsWith('.ts') || path.endsWith('.mjs');
 }
 
 /** Returns true if the path equals one of `folders` or is inside one of them. */

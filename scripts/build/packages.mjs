@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bootstrap.mjs';
+import { root } from '../project.mjs';
 
 /**
  * Returns the packages that the given build inputs belong to. Each package is identified by its path in the lock file,

@@ -1,0 +1,139 @@
+/**
+ * Builds `dist/`. The code that the broker needs at startup is built as ES modules with shared chunks. Each chunk takes
+ * half a millisecond to load, so the other commands and the worker threads are built separately; building them together
+ * would split the broker into more chunks. Each importable entry point is also built as a single CommonJS file.
+ * Packages in `dependencies` are loaded from node_modules. Packages
+ * in `devDependencies` are copied to `dist/libraries/` if the code imports them (ADR 0049).
+ */
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildConsole } from '../build-console.mjs';
+import { refreshIndexes } from '../indexes.mjs';
+import { root } from '../project.mjs';
+import { withLibraries } from './libraries.mjs';
+import { packagesOf, writeNotices } from './packages.mjs';
+
+/**
+ * The public entry points. Users import the entry `NAME/index` as `samsa/NAME`. Adding an entry does not require any
+ * change to `exports` in package.json.
+ */
+export const entries = {
+  index: 'src/index.ts',
+  'protocol/index': 'protocol/index.ts',
+  'queue/index': 'src/client/queue/index.ts',
+};
+
+/**
+ * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codecs of
+ * `samsa/queue`, because a user's bundler does not follow imports into `dist/libraries/`.
+ */
+const neededAtOnce = {
+  name: 'needed-at-once',
+  setup(build) {
+    build.onResolve({ filter: /^crc-32\/crc32c\.js$/ }, ({ path }) => ({ path: join(root, 'node_modules', path) }));
+    build.onResolve({ filter: /^(fzstd|snappyjs)$/ }, ({ path }) => ({
+      path: fileURLToPath(import.meta.resolve(path)),
+    }));
+  },
+};
+
+/**
+ * Keeps the `start` command and its test mode out of the CLI bundle, because they are the only commands that load a
+ * broker.
+ */
+const startApart = {
+  name: 'start-apart',
+  setup(build) {
+    build.onResolve({ filter: /^\.\/start\.ts$/ }, () => ({ path: './start.js', external: true }));
+    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: './test-mode.js', external: true }));
+  },
+};
+
+/**
+ * Prevents esbuild from moving a module out of the broker's chunks just because lazily loaded code also uses it. Each
+ * `import()` of such code goes through a wrapper that imports the whole broker. This has no runtime cost, because the
+ * broker is already loaded by then.
+ */
+const intoBroker = {
+  name: 'into-broker',
+  setup(build) {
+    const broker = join(root, 'src', 'broker', 'node', 'broker.ts');
+    const runsWithoutBroker = /^(protocol|src.(admin|broker.config|client|common))\b/;
+    build.onResolve({ filter: /^\.\.?\// }, ({ kind, path, importer, resolveDir }) => {
+      const target = join(resolveDir, path);
+      if (kind !== 'dynamic-import' || target === broker || runsWithoutBroker.test(relative(root, importer))) return;
+      return { path: relative(root, target), namespace: 'into-broker' };
+    });
+    build.onLoad({ filter: /./, namespace: 'into-broker' }, ({ path }) => ({
+      contents: `import ${JSON.stringify(broker)}; export * from ${JSON.stringify(join(root, path))};`,
+      resolveDir: root,
+    }));
+  },
+};
+
+/** Source maps are not generated, because the output is readable and each section of it names its source file. */
+const settings = {
+  absWorkingDir: root,
+  outdir: 'dist',
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  target: 'node20.19',
+  packages: 'external',
+  plugins: [neededAtOnce],
+  legalComments: 'none',
+  metafile: true,
+  write: false,
+  logLevel: 'warning',
+};
+
+const chunks = { ...settings, chunkNames: 'chunks/[name]-[hash]', splitting: true };
+
+const commonJs = {
+  ...settings,
+  format: 'cjs',
+  // Turn dynamic imports into `require` calls, because Jest's sandbox supports `import()` only when Node is started
+  // with an extra flag.
+  supported: { 'dynamic-import': false },
+  outExtension: { '.js': '.cjs' },
+  define: { 'import.meta.url': 'moduleUrl' },
+  banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
+};
+
+/**
+ * Escapes non-ASCII characters, which esbuild leaves in comments. A single `µ` makes V8 store the whole file with two
+ * bytes per character.
+ */
+const inAscii = (text) =>
+  text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+export async function build() {
+  refreshIndexes();
+  const esbuild = await import('esbuild');
+  rmSync(join(root, 'dist'), { recursive: true, force: true });
+  const [ofConsole, ...builds] = await Promise.all([
+    buildConsole(esbuild),
+    esbuild.build({
+      ...chunks,
+      entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts', 'cli/test-mode': 'src/cli/test-mode/test-mode.ts' },
+      plugins: [neededAtOnce, intoBroker],
+    }),
+    esbuild.build({ ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart] }),
+    esbuild.build({ ...settings, entryPoints: { 'samsa-worker': 'src/worker.ts' } }),
+    esbuild.build({ ...chunks, entryPoints: { 'samsa-sandbox': 'src/sandbox-worker.ts' } }),
+    esbuild.build({ ...commonJs, entryPoints: entries }),
+  ]);
+  const built = builds.flatMap(({ outputFiles }) => outputFiles);
+  const { outputs, packages } = await withLibraries(esbuild, built);
+  for (const { path, text } of outputs) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, inAscii(text), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+  }
+  copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
+  const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
+  writeNotices([...ofConsole, ...packages, ...inlined]);
+  // Stop esbuild's child process. Otherwise it would keep running for as long as the broker that `npm start` launches
+  // next.
+  await esbuild.stop();
+}
