@@ -193,7 +193,7 @@ describe('a leader', () => {
     const node = await leading();
     const { highWatermark } = node.raft;
     vi.spyOn(node.log, 'flush').mockImplementationOnce(
-      () => new Promise((resolve) => node.scheduler.after(20, resolve)),
+      () => new Promise((resolve) => node.simulation.time.after(20, resolve)),
     );
     const lost = expect(node.raft.append([Buffer.from('record')]).committed).rejects.toThrow();
     await node.advance(1);

@@ -13,10 +13,9 @@ import type {
   ResponseOf,
 } from '../../../src/broker/raft/messages.ts';
 import type { ReplicaKey } from '../../../src/broker/raft/replica-key.ts';
-import { seededRandom } from '../../../src/common/platform/random.ts';
+import { World as Simulation } from '../../simulation/world.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedDisk, SimulatedLog, SimulatedSnapshots } from './simulation/disk.ts';
-import { Scheduler } from './simulation/scheduler.ts';
 import { checkpoint, config, directoryOf, endpoints, LISTENER, voter } from './simulation/world.ts';
 
 interface SentRequest {
@@ -58,8 +57,8 @@ export function emptyFetch(leader: LeaderView, more: Partial<FetchResponse> = {}
 
 /** The node under test, with ID 1. */
 export class ScriptedNode {
-  readonly scheduler = new Scheduler(seededRandom(1));
-  readonly disk = new SimulatedDisk(this.scheduler);
+  readonly simulation = new Simulation(1);
+  readonly disk = new SimulatedDisk(this.simulation);
   readonly log = new SimulatedLog(this.disk);
   readonly snapshots = new SimulatedSnapshots(this.disk);
   readonly lines: string[] = [];
@@ -70,7 +69,7 @@ export class ScriptedNode {
 
   async start(options: ScriptedOptions = {}): Promise<this> {
     const { voters = [1, 2, 3], snapshotId = { endOffset: 0, epoch: 0 }, records = 0 } = options;
-    const { scheduler, disk, log, snapshots } = this;
+    const { simulation, disk, log, snapshots } = this;
     if (voters.length > 0) disk.snapshots = [{ id: snapshotId, bytes: checkpoint(voters.map(voter), 1, []) }];
     for (let baseOffset = 0; baseOffset < records; baseOffset++) {
       const record = { timestamp: 0, key: null, value: Buffer.from('record') };
@@ -89,8 +88,8 @@ export class ScriptedNode {
       store: disk.store(),
       staticVoters: [],
       bootstrap: [],
-      clock: scheduler,
-      random: scheduler.random,
+      clock: simulation.time,
+      random: simulation.random,
       logger: linesLogger(this.lines),
       network,
       listenerName: LISTENER,
@@ -113,11 +112,8 @@ export class ScriptedNode {
 
   /** Advances virtual time. Throws if the node fails. */
   async advance(durationMs: number): Promise<void> {
-    for (let passedMs = 0; passedMs < durationMs; passedMs++) {
-      await new Promise((resolve) => setImmediate(resolve));
-      await this.scheduler.run(this.scheduler.monotonic() + 1, () => {});
-      if (this.#failure !== undefined) throw this.#failure;
-    }
+    await this.simulation.run(durationMs);
+    if (this.#failure !== undefined) throw this.#failure;
   }
 
   /**

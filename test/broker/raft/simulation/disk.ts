@@ -7,7 +7,7 @@ import type { OffsetAndEpoch } from '../../../../src/broker/raft/messages.ts';
 import type { QuorumState, QuorumStateStore } from '../../../../src/broker/raft/quorum-state.ts';
 import type { RaftLog } from '../../../../src/broker/raft/raft-log.ts';
 import { type PartialSnapshot, type SnapshotStore, sameSnapshot } from '../../../../src/broker/raft/snapshot-store.ts';
-import type { Scheduler } from './scheduler.ts';
+import type { World as Simulation } from '../../../simulation/world.ts';
 
 export interface Entry {
   readonly baseOffset: number;
@@ -41,7 +41,7 @@ export interface DiskLies {
 }
 
 export class SimulatedDisk {
-  readonly scheduler: Scheduler;
+  readonly simulation: Simulation;
   writtenLog: LogContent = { startOffset: 0, baseOffset: 0, entries: [] };
   durableLog: DurableLog = { ...this.writtenLog, count: 0 };
   quorumState: QuorumState | undefined;
@@ -53,8 +53,8 @@ export class SimulatedDisk {
   extraLatencyMs = 0;
   readonly #lies: DiskLies;
 
-  constructor(scheduler: Scheduler, lies: DiskLies = {}) {
-    this.scheduler = scheduler;
+  constructor(simulation: Simulation, lies: DiskLies = {}) {
+    this.simulation = simulation;
     this.#lies = lies;
   }
 
@@ -65,12 +65,12 @@ export class SimulatedDisk {
   /** Simulates a power loss: part of the unflushed data may have reached the disk. */
   crash(): void {
     this.life++;
-    const { scheduler, durableLog, writtenLog } = this;
+    const { simulation, durableLog, writtenLog } = this;
     const isSameFile = writtenLog.entries === durableLog.entries;
-    const kept = isSameFile ? scheduler.between(durableLog.count, writtenLog.entries.length) : durableLog.count;
+    const kept = isSameFile ? simulation.count(durableLog.count, writtenLog.entries.length) : durableLog.count;
     this.writtenLog = { ...durableLog, entries: durableLog.entries.slice(0, kept) };
     this.durableLog = { ...this.writtenLog, count: kept };
-    if (this.pendingQuorumState !== undefined && scheduler.chance(0.5)) this.quorumState = this.pendingQuorumState;
+    if (this.pendingQuorumState !== undefined && simulation.chance(0.5)) this.quorumState = this.pendingQuorumState;
     this.pendingQuorumState = undefined;
   }
 
@@ -78,7 +78,7 @@ export class SimulatedDisk {
   async wait(maxMs: number): Promise<void> {
     const { life } = this;
     await new Promise<void>((resolve) => {
-      this.scheduler.after(this.scheduler.between(0, maxMs) + this.extraLatencyMs, () => {
+      this.simulation.time.after(this.simulation.count(0, maxMs) + this.extraLatencyMs, () => {
         if (this.life === life) resolve();
       });
     });

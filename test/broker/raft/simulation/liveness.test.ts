@@ -84,10 +84,10 @@ describe('when disk writes take longer than the election timeout', () => {
     for (const { disk } of quorum.nodes) disk.extraLatencyMs = 250;
     await quorum.progresses(10_000, 10_000);
     for (const { disk } of quorum.nodes) disk.extraLatencyMs = 0;
-    await quorum.scheduler.run(14_000, () => {});
+    await quorum.simulation.run(4000);
     const leader = leaderOf(quorum)!;
     leader.kill();
-    await quorum.scheduler.run(14_600, () => {});
+    await quorum.simulation.run(600);
     expect(leaderOf(quorum)?.epoch).toBeGreaterThan(leader.epoch);
   });
 });
@@ -97,16 +97,16 @@ describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs)
     const quorum = world(1, 3, { delayMs: [1, 4] });
     await quorum.progresses(WITHIN_MS, WITHIN_MS);
     const leader = leaderOf(quorum)!;
-    quorum.scheduler.clockSkewMs = skewMs;
+    quorum.clockSkewMs = skewMs;
     return { quorum, leader, epoch: leader.epoch };
   }
 
   it('the leader stays leader, and reports quorum timestamps according to the new wall clock time', async () => {
     const { quorum, leader, epoch } = await jumped();
-    await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+    await quorum.simulation.run(WITHIN_MS);
     expect([leader.state, leader.epoch]).toEqual(['leader', epoch]);
     for (const { lastFetchTimestamp } of leader.describeQuorum().voters) {
-      expect(Math.abs(quorum.scheduler.now() - lastFetchTimestamp)).toBeLessThan(200);
+      expect(Math.abs(quorum.clock.now() - lastFetchTimestamp)).toBeLessThan(200);
     }
   });
 
@@ -114,7 +114,7 @@ describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs)
     const { quorum, leader, epoch } = await jumped();
     leader.fetch = () => new Promise(() => {});
     leader.kill();
-    await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+    await quorum.simulation.run(WITHIN_MS);
     expect(leaderOf(quorum)?.epoch).toBeGreaterThan(epoch);
   });
 });
@@ -124,7 +124,7 @@ it('a leader that removes itself from the quorum responds to the removal request
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;
   const response = leader.raft!.removeVoter({ clusterId: null, voter: leader.key });
-  await quorum.scheduler.run(WITHIN_MS + 1000, () => {});
+  await quorum.simulation.run(1000);
   expect(await response).toEqual({ error: 'NONE', message: null });
   expect(quorum.nodes.find(({ raft }) => raft?.state === 'leader')).not.toBe(leader);
 });
@@ -132,14 +132,15 @@ it('a leader that removes itself from the quorum responds to the removal request
 it('a voter that is shutting down does not busy-poll when it cannot find a leader', async () => {
   const quorum = world(1, 3, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
-  const { nodes, scheduler } = quorum;
+  const { nodes, simulation } = quorum;
   const leader = nodes.find(({ raft }) => raft?.state === 'leader')!;
   for (const { raft } of nodes) if (raft !== leader.raft) raft!.kill();
   void leader.raft!.resign();
-  const { events } = scheduler;
-  await scheduler.run(2 * WITHIN_MS, () => {
-    if (scheduler.events - events > 1000) throw new Error('it polls all the time');
+  const { events } = simulation.time;
+  simulation.always(() => {
+    if (simulation.time.events - events > 1000) throw new Error('it polls all the time');
   });
+  await simulation.run(WITHIN_MS);
   expect(leader.raft!.state).toBe('unattached');
 });
 
@@ -154,7 +155,7 @@ it('a voter that lost its disk still appears in DescribeQuorum, and receives Beg
     told++;
     return beginQuorumEpoch.call(next.raft, request);
   };
-  await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+  await quorum.simulation.run(WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!.raft!;
   const { voters, observers } = leader.describeQuorum();
   const [voter, observer] = [voters, observers].map((all) => all.find(({ id }) => id === lost.key.id));

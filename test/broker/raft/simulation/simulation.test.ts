@@ -43,7 +43,7 @@ describe('the quorum simulation', () => {
     const outcome = async () => {
       const quorum = world(7);
       await quorum.run();
-      return [quorum.scheduler.events, quorum.acknowledged, quorum.safety.committedEnd, quorum.safety.leaders];
+      return [quorum.simulation.time.events, quorum.acknowledged, quorum.safety.committedEnd, quorum.safety.leaders];
     };
     expect(await outcome()).toEqual(await outcome());
   });

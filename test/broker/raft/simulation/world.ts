@@ -16,11 +16,11 @@ import {
 } from '../../../../src/broker/raft/messages.ts';
 import type { RaftConfig } from '../../../../src/broker/raft/raft-config.ts';
 import type { ReplicaKey } from '../../../../src/broker/raft/replica-key.ts';
+import type { Clock } from '../../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
-import { seededRandom } from '../../../../src/common/platform/random.ts';
+import { World as Simulation } from '../../../simulation/world.ts';
 import { type DiskLies, SimulatedDisk, SimulatedLog, SimulatedSnapshots } from './disk.ts';
 import { Safety, Violation } from './safety.ts';
-import { Scheduler } from './scheduler.ts';
 
 export interface WorldOptions {
   readonly seed: number;
@@ -84,7 +84,7 @@ class SimulatedNode {
 }
 
 export class World {
-  readonly scheduler: Scheduler;
+  readonly simulation: Simulation;
   readonly safety = new Safety();
   readonly nodes: SimulatedNode[] = [];
   readonly #options: WorldOptions;
@@ -95,14 +95,24 @@ export class World {
   snapshots = 0;
   voterChanges = 0;
   crashes = 0;
+  /** An offset that is added to the wall clock but not to the monotonic clock. */
+  clockSkewMs = 0;
+
+  readonly clock: Clock = {
+    now: () => this.simulation.time.now() + this.clockSkewMs,
+    monotonic: () => this.simulation.time.monotonic(),
+    after: (delayMs, run) => this.simulation.time.after(delayMs, run),
+    nextTurn: (run) => this.simulation.time.nextTurn(run),
+  };
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    this.scheduler = new Scheduler(seededRandom(options.seed));
+    this.simulation = new Simulation(options.seed);
+    this.simulation.always(() => this.#look());
     const ids = Array.from({ length: options.voters }, (_, i) => i + 1);
     const voters = ids.map(voter);
     for (const id of options.changesVoters ? [...ids, ids.length + 1] : ids) {
-      const disk = new SimulatedDisk(this.scheduler, options.lies);
+      const disk = new SimulatedDisk(this.simulation, options.lies);
       if (id <= ids.length) disk.snapshots = [{ id: { endOffset: 0, epoch: 0 }, bytes: firstCheckpoint(voters) }];
       this.nodes.push(new SimulatedNode(id, disk));
     }
@@ -110,17 +120,17 @@ export class World {
 
   /** Throws a `Violation` if an invariant is broken. */
   async run(): Promise<void> {
-    const { scheduler } = this;
+    const { simulation } = this;
     const { troubleMs, voters } = this.#options;
     for (const node of this.nodes) await this.#start(node);
     this.#repeat(20, 120, () => this.#write());
     this.#repeat(30, 200, () => this.#trouble());
-    await scheduler.run(troubleMs, () => this.#look());
+    await simulation.run(troubleMs);
     this.#isCalm = true;
     this.#cut = [];
     for (const node of this.nodes) await this.#start(node);
     const before = this.safety.committedEnd;
-    await scheduler.run(troubleMs + CALM_MS, () => this.#look());
+    await simulation.run(CALM_MS);
     this.safety.logsMatch(this.nodes.map(({ disk }) => disk.writtenLog.entries));
     if (this.safety.committedEnd <= before) {
       throw new Violation(
@@ -134,13 +144,13 @@ export class World {
    * least every `withinMs`. Resolves with the number of epochs that had a leader.
    */
   async progresses(durationMs: number, withinMs: number): Promise<number> {
-    const { scheduler, safety } = this;
+    const { simulation, safety } = this;
     this.#isCalm = true;
     for (const node of this.nodes) await this.#start(node);
     this.#repeat(20, 120, () => this.#write());
     for (let untilMs = withinMs; untilMs <= durationMs; untilMs += withinMs) {
       const before = safety.committedEnd;
-      await scheduler.run(untilMs, () => this.#look());
+      await simulation.run(withinMs);
       if (safety.committedEnd <= before) {
         throw new Violation(`nothing was committed in the ${withinMs} ms before ${untilMs}: ${this.#describe()}`);
       }
@@ -153,7 +163,7 @@ export class World {
   async replaceDisk(node: SimulatedNode): Promise<SimulatedNode> {
     this.#stop(node);
     const { id } = node.key;
-    const next = new SimulatedNode(id, new SimulatedDisk(this.scheduler, this.#options.lies), directoryOf(100 + id));
+    const next = new SimulatedNode(id, new SimulatedDisk(this.simulation, this.#options.lies), directoryOf(100 + id));
     this.nodes[this.nodes.indexOf(node)] = next;
     await this.#start(next);
     return next;
@@ -164,7 +174,7 @@ export class World {
   }
 
   #repeat(minMs: number, maxMs: number, run: () => void): void {
-    this.scheduler.after(this.scheduler.between(minMs, maxMs), () => {
+    this.simulation.time.after(this.simulation.count(minMs, maxMs), () => {
       run();
       this.#repeat(minMs, maxMs, run);
     });
@@ -172,7 +182,7 @@ export class World {
 
   async #start(node: SimulatedNode): Promise<void> {
     const { key, disk } = node;
-    const { scheduler, safety } = this;
+    const { simulation, safety } = this;
     const { life } = disk;
     if (node.startedLife === life) return;
     node.startedLife = life;
@@ -195,8 +205,8 @@ export class World {
       store: disk.store(),
       staticVoters: [],
       bootstrap: Array.from({ length: this.#options.voters }, (_, i) => ({ id: -2 - i, endpoints: endpoints(i + 1) })),
-      clock: scheduler,
-      random: scheduler.random,
+      clock: this.clock,
+      random: simulation.random,
       logger: silentLogger,
       network: this.#network(node),
       listenerName: LISTENER,
@@ -266,7 +276,7 @@ export class World {
 
   #write(): void {
     const leaders = this.nodes.filter(({ raft }) => raft?.isLeader === true);
-    const node = this.scheduler.pick(leaders);
+    const node = this.simulation.pick(leaders);
     if (node === undefined) return;
     const frame = `record ${this.#payload++}`;
     const { baseOffset, committed } = node.raft!.append([Buffer.from(frame)]);
@@ -286,25 +296,25 @@ export class World {
   // Injects a randomly chosen fault.
 
   #trouble(): void {
-    const { scheduler } = this;
+    const { simulation } = this;
     if (this.#isCalm) return;
-    const dice = scheduler.random.float();
+    const dice = simulation.random.float();
     const running = this.nodes.filter(({ raft }) => raft !== undefined);
     if (dice < 0.35) {
       // Prefer a leader as the target of the fault, because that triggers an election.
       const leaders = running.filter(({ raft }) => raft?.state === 'leader');
-      const node = scheduler.pick(leaders.length > 0 && scheduler.chance(0.5) ? leaders : running);
+      const node = simulation.pick(leaders.length > 0 && simulation.chance(0.5) ? leaders : running);
       if (node === undefined) return;
       this.#crash(node);
     } else if (dice < 0.4) {
       for (const node of running) this.#crash(node);
     } else if (dice < 0.6) {
-      this.#cut = this.nodes.filter(() => scheduler.chance(0.4)).map(({ key }) => key.id);
-      scheduler.after(scheduler.between(30, 400), () => {
+      this.#cut = this.nodes.filter(() => simulation.chance(0.4)).map(({ key }) => key.id);
+      simulation.time.after(simulation.count(30, 400), () => {
         this.#cut = [];
       });
     } else if (dice < 0.85) {
-      const node = scheduler.pick(running);
+      const node = simulation.pick(running);
       if (node !== undefined) void this.#takeSnapshot(node).catch((failure) => this.#failed(failure));
     } else if (this.#options.changesVoters) {
       this.#changeVoters();
@@ -314,7 +324,7 @@ export class World {
   #crash(node: SimulatedNode): void {
     this.crashes++;
     this.#stop(node);
-    this.scheduler.after(this.scheduler.between(1, 300), () => {
+    this.simulation.time.after(this.simulation.count(1, 300), () => {
       void this.#start(node).catch((failure) => this.#failed(failure));
     });
   }
@@ -351,7 +361,7 @@ export class World {
       const added = { ...request, voter: outsider.key, endpoints: endpoints(outsider.key.id), ackWhenCommitted: true };
       void leader.addVoter({ ...added, timeoutMs: 100 }).then(count, () => {});
     } else {
-      const { voterId: id, voterDirectoryId: directoryId } = this.scheduler.pick(leader.voters)!;
+      const { voterId: id, voterDirectoryId: directoryId } = this.simulation.pick(leader.voters)!;
       void leader.removeVoter({ ...request, voter: { id, directoryId } }).then(count, () => {});
     }
   }
@@ -369,7 +379,7 @@ export class World {
             reject(new KafkaError('NETWORK_EXCEPTION', `nothing listens on port ${port}`));
             return;
           }
-          const times = !this.#isCalm && this.scheduler.chance(0.03) ? 2 : 1;
+          const times = !this.#isCalm && this.simulation.chance(0.03) ? 2 : 1;
           for (let i = 0; i < times; i++) {
             this.#travel(from, to, () => {
               if (to.raft === undefined) {
@@ -391,13 +401,13 @@ export class World {
   }
 
   #travel(from: SimulatedNode, to: SimulatedNode, deliver: () => void): void {
-    const { scheduler } = this;
+    const { simulation } = this;
     const { delayMs, reaches } = this.#options.network ?? QUICK;
     if (reaches?.(from.key.id, to.key.id) === false) return;
     const isCut = () => this.#cut.includes(from.key.id) !== this.#cut.includes(to.key.id);
-    if (isCut() || (!this.#isCalm && scheduler.chance(0.03))) return;
-    const isSlow = !this.#isCalm && scheduler.chance(0.05);
-    scheduler.after(isSlow ? scheduler.between(15, 250) : scheduler.between(...delayMs), () => {
+    if (isCut() || (!this.#isCalm && simulation.chance(0.03))) return;
+    const isSlow = !this.#isCalm && simulation.chance(0.05);
+    simulation.time.after(isSlow ? simulation.count(15, 250) : simulation.count(...delayMs), () => {
       if (!isCut()) deliver();
     });
   }
