@@ -14,6 +14,9 @@ export const ERROR_HEADER = 'samsa-dlq-error';
 /** The header that holds the timestamp of the original record. */
 export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
+/** Appended to a dead-letter topic's name, for the topic that tracks which letters were retried or discarded. */
+export const RESOLVED_TOPIC_SUFFIX = '.resolved';
+
 /** Error messages are truncated to this length. */
 export const MAX_ERROR_LENGTH = 1000;
 

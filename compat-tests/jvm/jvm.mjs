@@ -3,7 +3,7 @@
  * how the executable is found. A script that runs the built CLI stands in for the single executable.
  */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
 import { pinExecutables } from '../../scripts/release/jvm.mjs';
@@ -67,6 +67,17 @@ await scenario('a download with the wrong checksum is deleted without being run'
   const expected = run('sha256sum', [join(home, name)]).slice(0, 64);
   assert.match(log, new RegExp(`SHA-256 mismatch: found \\w{64}, expected ${expected}`));
   assert.deepEqual(filesIn(join(home, 'cache')), [join(home, 'cache', 'executables', expected, 'lock')]);
+});
+
+await scenario('an executable in a cache that other users can write to is not run', async () => {
+  const shared = join(home, 'shared');
+  const directory = join(shared, 'samsa', 'executables', run('sha256sum', [join(home, name)]).slice(0, 64));
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, name), '#!/bin/sh\n', { mode: 0o755 });
+  chmodSync(join(shared, 'samsa'), 0o777);
+  const { code, log } = await hold({ SAMSA_CACHE_DIR: join(shared, 'samsa') }).exited;
+  assert.equal(code, 1);
+  assert.match(log, /other users can write to .*Set samsa.cache.dir/);
 });
 
 await scenario(

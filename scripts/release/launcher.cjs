@@ -27,9 +27,14 @@ function unpacked() {
   const failures = [];
   for (const [cache, isChosen] of caches()) {
     try {
-      if (!isChosen) makePrivate(cache);
-      complete(join(cache, name));
-      return fs.realpathSync(join(cache, name));
+      fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
+      // Follow a link only if the user chose the directory. In the temporary directory, anyone could have made it.
+      const target = join(isChosen ? fs.realpathSync(cache) : cache, name);
+      checkPrivate(dirname(target));
+      fs.mkdirSync(target, { recursive: true, mode: 0o755 });
+      checkPrivate(target);
+      complete(target);
+      return fs.realpathSync(target);
     } catch (failure) {
       failures.push(failure.message);
     }
@@ -50,9 +55,10 @@ function* caches() {
     darwin: HOME && join(HOME, 'Library', 'Caches'),
     linux: XDG_CACHE_HOME || (HOME && join(HOME, '.cache')),
   }[process.platform];
-  // Use the user's cache directory only if this user owns it. Under sudo, the home directory may belong to another
-  // user.
-  if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isOwn(fs.statSync(path)))) {
+  // Use the user's cache directory only if this user owns it, and others cannot replace what is in it. Under sudo, the
+  // home directory may belong to another user.
+  const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || (status.mode & 0o1002) !== 0o002);
+  if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isUsable(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
   }
   yield [join(require('node:os').tmpdir(), `samsa-${process.geteuid?.() ?? 'cache'}`), false];
@@ -62,12 +68,16 @@ function isOwn({ uid }) {
   return process.geteuid === undefined || uid === process.geteuid();
 }
 
-/** Keeps the cache private, since anyone who can write to it could run code as this user. */
-function makePrivate(cache) {
-  fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
-  const status = fs.lstatSync(cache);
-  const isOpen = process.platform !== 'win32' && (status.mode & 0o022) !== 0;
-  if (!isOwn(status) || isOpen) throw new Error(`other users can write to ${cache}`);
+/**
+ * Anyone who can write to the cache could run code as this user. Root may own it, as in the image. Write access for the
+ * group is harmless if that is the user's private group.
+ */
+function checkPrivate(path, status = fs.lstatSync(path)) {
+  if (process.platform === 'win32') return;
+  const others = status.uid !== 0 && status.gid === status.uid ? 0o002 : 0o022;
+  const isTrusted = isOwn(status) || status.uid === 0;
+  if (isTrusted && !status.isSymbolicLink() && (status.mode & others) === 0) return;
+  throw new Error(`other users can write to ${path}`);
 }
 
 /**
@@ -79,7 +89,11 @@ function complete(target) {
   let end = 0;
   for (const [path, bytes] of files) {
     const file = join(target, path);
-    const isThere = () => fs.statSync(file, { throwIfNoEntry: false })?.size === bytes;
+    const isThere = () => {
+      const status = fs.statSync(file, { throwIfNoEntry: false });
+      if (status !== undefined) checkPrivate(file, status);
+      return status?.size === bytes;
+    };
     end += bytes;
     if (isThere()) continue;
     contents ??= require('node:zlib').brotliDecompressSync(sea.getRawAsset('contents'));

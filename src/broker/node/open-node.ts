@@ -228,10 +228,15 @@ export async function openNode(
   running.add('metadata log', () => metadata.close());
   const acls = authorizerConfig(config.settings);
   let isLoaded = false;
+  const deadLetterPrefix = () => view.current().settings.text('errors.deadletterqueue.topic.name.prefix') ?? '';
   const authorizer = (image: () => MetadataImage): Authorizer | null =>
     acls === null
       ? null
-      : new Authorizer({ ...acls, acls: () => (isLoaded ? securityRecords(image()).acls : undefined) });
+      : new Authorizer({
+          ...acls,
+          deadLetterPrefix,
+          acls: () => (isLoaded ? securityRecords(image()).acls : undefined),
+        });
   const parts = {
     ...beforeMetadata,
     metadata,

@@ -4,7 +4,8 @@
  * - a matching DENY takes precedence over a matching ALLOW;
  * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
  *
- * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics.
+ * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics,
+ * and the topics that queues create implicitly are never open for lack of an ACL (ADR 0127).
  */
 
 import { LRUCache } from 'lru-cache';
@@ -17,7 +18,9 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
+import { RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
@@ -36,6 +39,8 @@ export interface AuthorizerOptions {
   readonly superUsers: ReadonlySet<string>;
   /** `allow.everyone.if.no.acl.found` */
   readonly allowIfNoAcl: boolean;
+  /** `errors.deadletterqueue.topic.name.prefix` */
+  readonly deadLetterPrefix: () => string;
 }
 
 /** The client that sends a request. */
@@ -169,8 +174,19 @@ export class Authorizer {
       }
     }
     return allowing === undefined
-      ? decision(!hasEntries && this.#options.allowIfNoAcl, 'no ACL')
+      ? decision(!hasEntries && this.#options.allowIfNoAcl && !this.#needsAcl(resourceType, name), 'no ACL')
       : decision(true, allowing);
+  }
+
+  /**
+   * Whether a resource gives access to another one that may be protected. A retry topic holds jobs from whichever topics
+   * its queue reads. The state of a dead-letter topic, and its transactional ID, decide which letters run again.
+   */
+  #needsAcl(resourceType: number, name: string): boolean {
+    if (resourceType === ResourceType.TOPIC && name.startsWith(RETRY_TOPIC_PREFIX)) return true;
+    if (resourceType !== ResourceType.TOPIC && resourceType !== ResourceType.TRANSACTIONAL_ID) return false;
+    if (!name.endsWith(RESOLVED_TOPIC_SUFFIX) || !name.startsWith(this.#options.deadLetterPrefix())) return false;
+    return !this.#index.forResource(ResourceType.TOPIC, name.slice(0, -RESOLVED_TOPIC_SUFFIX.length)).next().done;
   }
 
   #isAbout(acl: Acl, { host }: Requester, principal: string): boolean {

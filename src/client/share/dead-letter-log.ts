@@ -3,7 +3,7 @@
  * or discarded (ADR 0099). The functions in this module do not retry after transient errors.
  */
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { DLQ_HEADER_PREFIX } from '../../../protocol/dead-letters.ts';
+import { DLQ_HEADER_PREFIX, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
@@ -99,7 +99,7 @@ export async function boundsOf(
 
 /** The name of the compacted topic that tracks which dead letters have been retried or discarded. */
 export function resolvedTopicOf({ topic }: DeadLetterLog): string {
-  return `${topic}.resolved`;
+  return topic + RESOLVED_TOPIC_SUFFIX;
 }
 
 /**

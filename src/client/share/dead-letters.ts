@@ -334,10 +334,19 @@ class Budget {
   }
 }
 
+interface OriginBounds {
+  readonly stored: Range;
+  /** The queue has received offsets up to this one, which takes Read permission. Subscribing takes only Describe. */
+  readonly receivedEnd: number;
+}
+
 /**
  * Restores the original messages of dead letters, reading any missing parts from the queue's topic. A dead letter lacks
  * the original headers if Apache Kafka wrote it or if the worker died. It also lacks the key and value if they were too
  * large to copy.
+ *
+ * The user may be more privileged than the queue's workers, who can forge dead letters and read the retry topic. An
+ * original is therefore used only if the queue has received it, or if the letter already has its key and value.
  */
 class Originals {
   /** The number of bytes that have been read from the queue's topics. */
@@ -345,7 +354,7 @@ class Originals {
   readonly #cluster: Cluster;
   readonly #queue: string;
   #partitions: ReadonlySet<string> | undefined;
-  readonly #bounds = new Map<string, Range | undefined>();
+  readonly #bounds = new Map<string, OriginBounds | undefined>();
 
   constructor(cluster: Cluster, queue: string) {
     this.#cluster = cluster;
@@ -360,12 +369,15 @@ class Originals {
     if (isComplete(letter) || !(await this.#isOfQueue(letter))) return undefined;
     const origin = originOf(letter);
     const bounds = await this.#boundsOf(origin);
-    if (bounds === undefined || !contains([bounds], origin.offset)) return undefined;
+    if (bounds === undefined || !contains([bounds.stored], origin.offset)) return undefined;
+    const isReceived = origin.offset < bounds.receivedEnd;
+    if (!isReceived && (bounds.receivedEnd < 0 || !letter.value?.length)) return undefined;
     const { messages, bytes } = await readAt(this.#cluster, origin, { maxMessages: 1 });
     this.bytes += bytes;
     const original = messages.find(({ offset }) => offset === origin.offset);
+    if (original === undefined || (!isReceived && !equal(original.key, letter.key))) return undefined;
     // The topic may have been recreated and hold a different message at that offset.
-    return original !== undefined && (!hasCopy(letter) || equal(original.value, letter.value)) ? original : undefined;
+    return !hasCopy(letter) || equal(original.value, letter.value) ? original : undefined;
   }
 
   /** Returns the message to redeliver, or the reason why it cannot be restored. */
@@ -373,7 +385,11 @@ class Originals {
     if (!(await this.#isOfQueue(letter))) return `is not from a topic of queue ${this.#queue}`;
     const original = await this.of(letter);
     if (original !== undefined || hasCopy(letter) || isComplete(letter)) return describe(letter, original).message;
-    return 'has no copy of its message, and the original was deleted';
+    const origin = originOf(letter);
+    const bounds = await this.#boundsOf(origin);
+    return bounds !== undefined && contains([bounds.stored], origin.offset) && origin.offset >= bounds.receivedEnd
+      ? `has no copy of its message, and queue ${this.#queue} has not completed ${partitionName(origin)} up to offset ${origin.offset}`
+      : 'has no copy of its message, and the original was deleted';
   }
 
   /**
@@ -385,13 +401,20 @@ class Originals {
     return this.#partitions.has(partitionName(originOf(letter)));
   }
 
-  async #boundsOf(origin: Position): Promise<Range | undefined> {
+  async #boundsOf(origin: Position): Promise<OriginBounds | undefined> {
     const name = partitionName(origin);
-    if (!this.#bounds.has(name)) {
-      const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
-      this.#bounds.set(name, exists ? (await boundsOf(this.#cluster, [origin]))[0] : undefined);
-    }
-    return this.#bounds.get(name);
+    if (this.#bounds.has(name)) return this.#bounds.get(name);
+    const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
+    const [stored] = exists ? await boundsOf(this.#cluster, [origin]) : [];
+    // Read the lag after the end offset, so that records that arrive in between cannot count as received.
+    const found = (await shareOffsets(this.#cluster, this.#queue)).find((each) => partitionName(each) === name);
+    const { offset = null, lag = null } = found ?? {};
+    const bounds = stored && {
+      stored,
+      receivedEnd: offset === null ? -1 : Math.max(offset, lag === null ? 0 : stored[1] - lag),
+    };
+    this.#bounds.set(name, bounds);
+    return bounds;
   }
 }
 

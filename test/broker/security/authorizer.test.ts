@@ -25,6 +25,7 @@ function authorizer(acls: readonly Partial<Acl>[], options: { superUsers?: strin
   const entries = new Map(acls.map((change, i) => [String(i), acl(change)]));
   return new Authorizer({
     acls: () => entries,
+    deadLetterPrefix: () => 'dlq.',
     superUsers: new Set(options.superUsers),
     allowIfNoAcl: options.allowIfNoAcl ?? false,
   });
@@ -37,6 +38,16 @@ const user = (name: string, host = '10.0.0.1') => ({
 const alice = user('alice');
 
 describe('an authorizer', () => {
+  it("does not open a queue's implicit topics because they have no ACL", () => {
+    const asked = authorizer([{ resourceName: 'dlq.pay' }, { resourceName: 'tickets' }], { allowIfNoAcl: true });
+    const mayWrite = (name: string, type: number = TOPIC) => asked.isAllowed(user('eve'), WRITE, type, name);
+    expect(['samsa.retry.pay', 'dlq.pay.resolved'].filter((name) => mayWrite(name))).toEqual([]);
+    expect(mayWrite('dlq.pay.resolved', ResourceType.TRANSACTIONAL_ID)).toBe(false);
+    expect(['dlq.open.resolved', 'tickets.resolved'].filter((name) => !mayWrite(name))).toEqual([]);
+    const granted = authorizer([{ resourceName: 'samsa.retry.pay' }], { allowIfNoAcl: true });
+    expect(granted.isAllowed(alice, READ, TOPIC, 'samsa.retry.pay')).toBe(true);
+  });
+
   it('allows what an ACL allows, and nothing else', () => {
     const asked = authorizer([{}]);
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(true);
@@ -95,7 +106,12 @@ describe('an authorizer', () => {
 
   it('applies ACL changes to later authorization checks', () => {
     let entries = new Map<string, Acl>();
-    const asked = new Authorizer({ acls: () => entries, superUsers: new Set(), allowIfNoAcl: false });
+    const asked = new Authorizer({
+      acls: () => entries,
+      superUsers: new Set(),
+      allowIfNoAcl: false,
+      deadLetterPrefix: () => 'dlq.',
+    });
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
     entries = new Map([['1', acl({})]]);
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(true);

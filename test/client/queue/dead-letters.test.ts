@@ -119,6 +119,9 @@ test('retrying dead letters that do not include the original records loads only 
     const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
     await broker.produce('dlq.jobs', { headers });
   }
+  const worker = jobs.process(() => {});
+  await broker.waitForQueue('jobs', POLL_TIMEOUT_MS);
+  await worker.close();
   expect(await jobs.retryDeadLetters('all')).toBe(7);
   expect(await broker.records('samsa.retry.jobs')).toHaveLength(7);
   // Each transaction writes one state record: one for the discard, one for the first 5 retries, and one for the

@@ -51,7 +51,12 @@ test('the schema registry skips a stored record whose subject name is too long',
 test('the authorization cache evicts entries sooner if their names are long', () => {
   const isStillCached = (nameLength: number): boolean => {
     const acls = new Map();
-    const authorizer = new Authorizer({ acls: () => acls, superUsers: new Set(), allowIfNoAcl: false });
+    const authorizer = new Authorizer({
+      acls: () => acls,
+      superUsers: new Set(),
+      allowIfNoAcl: false,
+      deadLetterPrefix: () => 'dlq.',
+    });
     const requester = { principal: { type: 'User', name: 'a', tokenAuthenticated: false }, host: '127.0.0.1' };
     const decide = (name: string) => authorizer.decide(requester, AclOperation.READ, ResourceType.GROUP, name);
     const first = decide('first');

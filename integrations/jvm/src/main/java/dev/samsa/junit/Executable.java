@@ -59,11 +59,12 @@ final class Executable {
     if (sha256 == null) throw new SamsaException("this jar has no checksum for " + name + ": " + ALTERNATIVES);
     // A file gets this name only after it was verified and flushed.
     var target = cacheDirectory().resolve("executables").resolve(sha256).resolve(name);
-    if (Files.isRegularFile(target)) return target;
+    if (Files.isRegularFile(target)) return checkPrivate(target);
     var base = setting("samsa.download.url").orElse(release.getProperty("url"));
     var url = base.replaceFirst("/+$", "") + "/v" + release.getProperty("version") + "/" + name;
     try {
       createPrivateDirectories(target.getParent());
+      checkPrivate(target);
       // File locks exclude only other processes. An interned string also excludes the threads of all class loaders.
       synchronized (target.toString().intern()) {
         try (var lock = FileChannel.open(target.resolveSibling("lock"), CREATE, WRITE)) {
@@ -96,7 +97,7 @@ final class Executable {
       }
       var found = HexFormat.of().formatHex(digest.digest());
       if (!found.equals(sha256)) throw new IOException("SHA-256 mismatch: found " + found + ", expected " + sha256);
-      partial.toFile().setExecutable(true);
+      if (!WINDOWS) Files.setPosixFilePermissions(partial, PosixFilePermissions.fromString("rwxr-xr-x"));
       Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
     } finally {
       Files.deleteIfExists(partial);
@@ -126,6 +127,33 @@ final class Executable {
         ? home.resolve("Library/Caches")
         : variable(WINDOWS ? "LOCALAPPDATA" : "XDG_CACHE_HOME").map(Path::of).orElse(home.resolve(".cache"));
     return setting("samsa.cache.dir").map(Path::of).orElse(ofUser.resolve("samsa")).toAbsolutePath();
+  }
+
+  /**
+   * Anyone who can write to the executable or to its directories in the cache could run code as this user. Write access
+   * for the group is harmless if that is the user's private group.
+   */
+  private static Path checkPrivate(Path executable) {
+    if (WINDOWS) return executable;
+    var cache = cacheDirectory();
+    try {
+      // Java has no portable way to get the effective user ID.
+      var probe = Files.createTempFile("samsa", null);
+      var self = Files.getAttribute(probe, "unix:uid");
+      Files.delete(probe);
+      for (var path = executable; path != null && path.startsWith(cache); path = path.getParent()) {
+        if (!Files.exists(path)) continue;
+        var status = Files.readAttributes(path, "unix:uid,gid,mode");
+        var owner = status.get("uid");
+        var others = !owner.equals(0) && owner.equals(status.get("gid")) ? 0002 : 0022;
+        if ((owner.equals(self) || owner.equals(0)) && ((int) status.get("mode") & others) == 0) continue;
+        var advice = "Set samsa.cache.dir to a directory that only you can write to";
+        throw new SamsaException("other users can write to " + path + ". " + advice);
+      }
+      return executable;
+    } catch (IOException e) {
+      throw new SamsaException("cannot check who can write to " + executable + ": " + e, e);
+    }
   }
 
   private static void createPrivateDirectories(Path path) throws IOException {

@@ -1,0 +1,50 @@
+/** The single executable's launcher, run by plain Node with stand-ins for the assets of the executable. */
+import { spawnSync } from 'node:child_process';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+
+const program = (word: string) => `module.exports = () => console.log('${word}');`;
+const [GENUINE, PLANTED] = [program('genuine'), program('planted')];
+const isRoot = process.geteuid?.() === 0;
+
+function launch(cache: string, prelude = '') {
+  const script = `
+    const contents = ${JSON.stringify(GENUINE)};
+    Object.assign(require('node:sea'), {
+      getAsset: () => JSON.stringify({ name: 'v1', files: [['import.cjs', contents.length]] }),
+      getRawAsset: () => require('node:zlib').brotliCompressSync(contents),
+    });
+    ${prelude}
+    require(${JSON.stringify(join(import.meta.dirname, '../scripts/release/launcher.cjs'))});`;
+  const env = { ...process.env, SAMSA_CACHE_DIR: cache };
+  const { stdout, stderr } = spawnSync(process.execPath, ['-e', script], { env, encoding: 'utf8' });
+  return stdout + stderr;
+}
+
+function plantedCache() {
+  const cache = mkdtempSync(join(tmpdir(), 'samsa-cache-'));
+  onTestFinished(() => rmSync(cache, { recursive: true, force: true }));
+  mkdirSync(join(cache, 'v1'), { mode: 0o755 });
+  const file = join(cache, 'v1', 'import.cjs');
+  writeFileSync(file, PLANTED, { mode: 0o644 });
+  return { cache, file };
+}
+
+// Windows has no owners or modes that Node can read.
+describe.skipIf(process.platform === 'win32')('a chosen cache directory', () => {
+  test('is created and used', () => expect(launch(join(plantedCache().cache, 'new'))).toBe('genuine\n'));
+
+  test.each(['', 'v1', 'v1/import.cjs'])('is refused if everyone can write to "%s" in it', (path) => {
+    const { cache } = plantedCache();
+    chmodSync(join(cache, path), 0o777);
+    expect(launch(cache)).toMatch(/other users can write to .*Set SAMSA_CACHE_DIR/);
+  });
+
+  test("is refused if it has another user's file", () => {
+    const { cache, file } = plantedCache();
+    if (isRoot) chownSync(file, 4242, 4242);
+    expect(launch(cache, isRoot ? '' : 'process.geteuid = () => -2;')).toMatch(/other users can write to/);
+  });
+});
