@@ -7,6 +7,8 @@ export const ISSUER = 'https://login.example';
 export const AUDIENCE = 'kafka';
 
 export interface SigningKey {
+  /** The `key_ops` that the provider publishes for this key. */
+  readonly operations?: readonly string[];
   readonly kid: string;
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
@@ -54,7 +56,13 @@ export async function startIdentityProvider(tls?: ServerOptions) {
       provider.keyReads++;
       return [
         200,
-        { keys: provider.keys.map(({ kid, publicKey }) => ({ kid, ...publicKey.export({ format: 'jwk' }) })) },
+        {
+          keys: provider.keys.map(({ kid, publicKey, operations }) => ({
+            kid,
+            key_ops: operations,
+            ...publicKey.export({ format: 'jwk' }),
+          })),
+        },
       ];
     }
     const form = Object.fromEntries(new URLSearchParams(body));

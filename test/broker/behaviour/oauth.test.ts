@@ -195,6 +195,21 @@ it("the identity provider's keys are refreshed periodically and when a token use
   expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
 });
 
+// The expected results are those of jose4j 0.9.6, with which Apache Kafka selects the key.
+it.each([
+  [['sign', 'verify'], true],
+  [['verify', 'encrypt'], true],
+  [['verify', 'verify'], true],
+  [['sign'], false],
+  [[], false],
+])('a key with the key_ops %j verifies tokens: %s', async (operations, isAccepted) => {
+  const { settings, provider, key } = await withProvider();
+  provider.keys = [{ ...key, operations }];
+  const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
+  const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
+  expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
+});
+
 it('the error message for an unreachable URL omits any secrets that the URL contains', async () => {
   const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
     String,

@@ -12,6 +12,13 @@ const register = (subject: string, body: object) => response(`POST /subjects/${s
 
 const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
 
+test("the server version has the fields of Confluent's SchemaRegistryServerVersion", async () => {
+  expect(await response('GET /v1/metadata/version')).toEqual({
+    version: expect.stringMatching(/^\d+\.\d+\.\d+/),
+    commitId: 'Unknown',
+  });
+});
+
 describe('subjects', () => {
   test('a schema has the same ID in every subject, but a separate version number in each', async () => {
     expect(await response('GET /subjects')).toEqual([]);

@@ -267,3 +267,29 @@ describe('hostile input', () => {
     expect(() => schema.encode('{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
   });
 });
+
+// Confluent loads drafts 4 to 7 with Everit, and later ones with json-sKema. These are the results of those libraries,
+// given that Confluent first copies the top-level `definitions` to `$defs`.
+describe('a $ref without a target', () => {
+  const unused = { a: object({ b: { $ref: '#/missing' } }) };
+  const $schema = 'https://json-schema.org/draft/2020-12/schema';
+
+  test.each([
+    { definitions: unused },
+    { $defs: unused },
+    { $defs: { a: { $ref: 'missing.json' } } },
+    { $schema, properties: { c: { definitions: unused } } },
+  ])('is accepted in %j', (more) => {
+    const schema = json({ type: 'object', ...more });
+    expect(String(schema.encode('{}'))).toBe('{}');
+    expect(schema.problemsReading(schema)).toEqual([]);
+  });
+
+  test.each([
+    { $ref: '#/definitions/a', definitions: unused },
+    { items: [{ $ref: '#/$defs/a' }], $defs: unused },
+    { $schema, $defs: unused },
+    { $schema, definitions: unused },
+    { $schema, properties: { c: { $defs: unused } } },
+  ])('is rejected in %j', (schema) => expect(() => json(schema)).toThrow('the $ref #/missing is neither'));
+});

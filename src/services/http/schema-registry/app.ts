@@ -1,6 +1,7 @@
 /** The REST API of Confluent's Schema Registry. Paths, types and error codes are the same, so its clients work unchanged. */
 
 import type { FastifyInstance } from 'fastify';
+import packageJson from '../../../../package.json' with { type: 'json' };
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import type { JsonObject } from '../../schema-registry/json-objects.ts';
 import {
@@ -53,6 +54,8 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
         scope: { path: [], clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' } },
       };
     });
+    // Confluent's registry also reports `Unknown` if its build recorded no commit.
+    routes.add('GET /v1/metadata/version', () => ({ version: packageJson.version, commitId: 'Unknown' }));
     subjectRoutes(routes);
     schemaRoutes(routes);
     settingRoutes(routes);

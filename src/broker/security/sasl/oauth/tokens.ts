@@ -94,6 +94,14 @@ function scopesOf(claim: unknown, name: string): string[] {
   return scopes.flatMap((scope) => scope.split(' '));
 }
 
+/**
+ * A `JSON.parse` reviver for key sets. Kafka uses any key whose `key_ops` includes `verify`, but Web Crypto refuses to
+ * import a public key that lists other operations too.
+ */
+function onlyVerifying(name: string, value: unknown): unknown {
+  return name === 'key_ops' && Array.isArray(value) && value.includes('verify') ? ['verify'] : value;
+}
+
 const TIMEOUT_MS = 5_000;
 /** The retry delay while no keys have been loaded yet. It is short because no client can authenticate without them. */
 const FIRST_RETRY_MS = 1_000;
@@ -152,7 +160,8 @@ class KeySet {
     try {
       const { keysUrl, jaasOptions } = this.#config;
       const tls = await identityProviderTls(keysUrl, jaasOptions);
-      this.#keys = createLocalJWKSet(JSON.parse(await readUrl(keysUrl, { timeoutMs: TIMEOUT_MS, tls })));
+      const text = await readUrl(keysUrl, { timeoutMs: TIMEOUT_MS, tls });
+      this.#keys = createLocalJWKSet(JSON.parse(text, onlyVerifying));
       this.#readMs = this.#clock.monotonic();
     } catch (err) {
       const effect = this.#keys === undefined ? 'all tokens are rejected' : 'the previous keys stay in use';

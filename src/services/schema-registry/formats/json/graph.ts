@@ -29,6 +29,7 @@ const RULES: readonly (readonly [keywords: RegExp, what: string, holds: (value: 
   [/^(pattern|\$ref)$/, 'a string', (value) => typeof value === 'string'],
   [/^(properties|patternProperties|dependen(cies|tSchemas|tRequired))$/, 'an object', (value) => value instanceof Map],
 ];
+const MODERN_DRAFT = /^https?:\/\/json-schema\.org\/draft\/(2019-09|2020-12)\/schema#?$/;
 const ROOT = 'schema:///';
 const MAX_URL_LENGTH = 2000;
 
@@ -54,12 +55,27 @@ export class SchemaGraph {
     return this.#visit(tree, url);
   }
 
-  /** Resolves every `$ref`. Call it after all schemas have been added. */
-  link(): void {
-    // Resolving a `$ref` may add entries to the map; this loop visits them as well.
-    for (const [schema, base] of this.#bases) {
+  /**
+   * Resolves every `$ref` that can be reached from `root`. Call it after all schemas have been added. As in Confluent's
+   * registry, unused definitions are skipped, except that drafts 2019-09 and 2020-12 always load all `$defs` and the
+   * top-level `definitions`.
+   */
+  link(root: Subschema): void {
+    const isModern = root instanceof Map && MODERN_DRAFT.test(String(root.get('$schema')));
+    // The loop also visits the subschemas that it adds.
+    const reached = new Set<JsonTree>([root]);
+    for (const schema of reached) {
+      if (!(schema instanceof Map)) continue;
       const ref = schema.get('$ref');
-      if (typeof ref === 'string') this.#targets.set(schema, this.#resolve(ref, base));
+      if (typeof ref === 'string') {
+        const target = this.#resolve(ref, this.#bases.get(schema)!);
+        this.#targets.set(schema, target);
+        reached.add(target);
+      }
+      for (const [keyword, value] of schema) {
+        if (keyword === '$defs' ? !isModern : keyword === 'definitions' && !(isModern && schema === root)) continue;
+        for (const each of subschemasIn(keyword, value)) reached.add(each);
+      }
     }
     for (const start of this.#targets.keys()) {
       let at: Subschema | undefined = start;
@@ -83,11 +99,7 @@ export class SchemaGraph {
     for (const [keyword, value] of tree) {
       const rule = RULES.find(([keywords]) => keywords.test(keyword));
       if (rule?.[2](value) === false) throw invalidSchema(`"${keyword}" must be ${rule[1]}`);
-      if (APPLICATORS.has(keyword)) for (const each of [value].flat()) this.#visit(each, base);
-      if (!BY_NAME.has(keyword) || !(value instanceof Map)) continue;
-      for (const each of value.values()) {
-        if (keyword !== 'dependencies' || !isStrings(each)) this.#visit(each, base);
-      }
+      for (const each of subschemasIn(keyword, value)) this.#visit(each, base);
     }
     return tree;
   }
@@ -108,6 +120,12 @@ export class SchemaGraph {
     if (found === undefined) throw invalidSchema(`the $ref ${ref} is neither in the schema nor among its references`);
     return this.#visit(found, own);
   }
+}
+
+function subschemasIn(keyword: string, value: JsonTree): JsonTree[] {
+  if (APPLICATORS.has(keyword)) return [value].flat();
+  if (!BY_NAME.has(keyword) || !(value instanceof Map)) return [];
+  return [...value.values()].filter((each) => keyword !== 'dependencies' || !isStrings(each));
 }
 
 function urlOf(text: string, base: string): string | undefined {

@@ -13,7 +13,7 @@ export function parseJsonSchema({ text, references }: Source): ParsedSchema {
   const graph = new SchemaGraph();
   for (const each of references) graph.add(each.name, parseJson(each.text));
   const root = graph.add('', parseJson(text));
-  graph.link();
+  graph.link(root);
   return new JsonSchema(graph, root, printJson(root));
 }
 
