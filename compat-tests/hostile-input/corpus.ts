@@ -1,4 +1,13 @@
 export { decodeResponse } from '../../protocol/frames.ts';
 export { JSON_SHAPES, longName, PATTERNS, SCHEMAS } from '../../test/fuzz/corpus/hostile.ts';
-export { CONVERSATIONS, SOCKETS } from '../../test/fuzz/corpus/http.ts';
+export { SOCKETS } from '../../test/fuzz/corpus/http.ts';
+export {
+  API_PATHS,
+  matches,
+  nameOf,
+  operationOf,
+  pathOf,
+  routesOf,
+  validRequests,
+} from '../../test/fuzz/corpus/routes.ts';
 export { jsonVariants, requestVariants } from '../../test/fuzz/variants.ts';

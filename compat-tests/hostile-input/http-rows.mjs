@@ -26,79 +26,34 @@ const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-/**
- * Valid request bodies for routes that have no example in the fuzz corpus or the OpenAPI document. Each is paired with
- * a pattern that matches its routes.
- */
-const moreBodies = [
-  [/^POST \/v3.*configs::alter$/, { data: [{ name: 'log.retention.ms', value: '100000000', operation: 'SET' }] }],
-  [/^PUT \/v3.*:config$/, { value: '100000000' }],
-  [/^PATCH \/v3.*:topic$/, { partitions_count: 3 }],
-  [
-    /^POST \/v3.*acls$/,
-    {
-      ...{ resource_type: 'TOPIC', resource_name: 'NAME', pattern_type: 'LITERAL' },
-      ...{ principal: 'User:NAME', host: '*', operation: 'READ', permission: 'ALLOW' },
-    },
-  ],
-  [/^POST .*positions\/end$/, { partitions: [{ topic: 'NAME', partition: 0 }] }],
-  [/^POST .*subscription$/, { topic_pattern: 'NAME' }],
-  [/^POST \/compatibility.*versions$/, { schemaType: 'AVRO', schema: '"string"' }],
-  [/^PUT \/config$/, { compatibility: 'BACKWARD' }],
-  [/^PUT \/mode$/, { mode: 'READWRITE' }],
-];
-const parameters = {
-  id: 1,
-  broker: 1,
-  version: 1,
-  partition: 0,
-  instance: 'i',
-  cluster: 'CLUSTER',
-  queue: 'NAME-b',
-  config: 'retention.ms',
-};
-
 export async function httpRows(corpus) {
-  const { routes, openApi } = await discover();
+  const { routes, openApi } = await discover(corpus);
   return routes.map((route) => ({
-    name: `${route.method} ${route.url.replace('::', ':')}${route.type === v2Type ? ' (REST Proxy v2)' : ''}`,
+    name: corpus.nameOf(route),
     async *attacks(target) {
       const { name } = await target.newScene();
       const named = (text) => text.replaceAll('NAME', name).replace('CLUSTER', target.clusterId);
       const call = (user, method, path, body, headers) =>
         send(target.url, user, method, named(path), body && named(body), { 'content-type': route.type, ...headers });
-      const operation = route.isOwn
-        ? openApi.paths[route.url.replace(/:(\w+)/g, '{$1}')]?.[route.method.toLowerCase()]
-        : undefined;
+      const operation = corpus.operationOf(route, openApi);
       await prepare(route, call);
-      const socket = corpus.SOCKETS.find(({ path }) => matches(route, path));
+      const socket = corpus.SOCKETS.find(({ path }) => corpus.matches(route, path));
       if (route.url.endsWith('/ws')) yield* socketAttacks(route, socket, corpus, target.url, named);
       else yield* attacksOf(route, operation, corpus, call);
     },
   }));
 }
 
-async function discover() {
+async function discover(corpus) {
   const target = await startTarget({ nodeArgs: ['--import', new URL('route-watch.mjs', import.meta.url).href] });
   try {
     const routes = [];
     let seen = 0;
-    // The REST Proxy and the schema registry register their routes on first request.
-    for (const [first, last] of [
-      ['/health', '/consume'],
-      ['/brokers', '/v3/clusters'],
-      ['/subjects', '/subjects'],
-    ]) {
+    for (const [first, last] of corpus.API_PATHS) {
       await send(target.url, users[1], 'GET', first);
       await until(`the route ${last}`, () => target.log().includes(`route GET ${last}\n`));
       const lines = [...target.log().matchAll(/^route (\S+) (\S+)$/gm)];
-      for (const [, method, url] of lines.slice(seen)) {
-        // Skips catch-all routes and the registry's route aliases.
-        if (method.includes(',') || /.\/$|^\/contexts\/:context\/|^\*$/.test(url)) continue;
-        if (url === '/' && first !== '/health') continue;
-        const type = first === '/brokers' && !url.startsWith('/v3') ? v2Type : 'application/json';
-        routes.push({ method, url, type, isOwn: first === '/health' });
-      }
+      for (const [, method, url] of lines.slice(seen)) routes.push(...corpus.routesOf(method, url, first));
       seen = lines.length;
     }
     const response = await fetch(`${target.url}/openapi.json`, { headers: { authorization: basic(users[1]) } });
@@ -124,16 +79,8 @@ async function prepare({ url }, call) {
   for (const user of users) await post('/consumers/NAME', { name: 'i', format: 'json' }, user, v2Type);
 }
 
-function matches({ url }, path) {
-  return new RegExp(`^${url.replace(/(?<!:):\w+/g, '[^/?]+').replace('::', ':')}(\\?|$)`).test(path);
-}
-
-function pathOf({ url }, values = {}) {
-  return url.replace(/(?<!:):(\w+)/g, (_, name) => values[name] ?? parameters[name] ?? 'NAME').replace('::', ':');
-}
-
 /** Yields hostile paths and query strings. `query` is a valid query, and `names` lists all supported parameters. */
-function* hostilePaths(route, query, names, { longName, PATTERNS }) {
+function* hostilePaths(route, query, names, { longName, PATTERNS, pathOf }) {
   const withQuery = (values, more) => `${pathOf(route, values)}?${new URLSearchParams({ ...query, ...more })}`;
   for (const [, name] of route.url.matchAll(/(?<!:):(\w+)/g)) {
     yield [`long names in :${name}`, times(5, (i) => withQuery({ [name]: longName(i, parameterLength) }))];
@@ -152,12 +99,8 @@ function* hostilePaths(route, query, names, { longName, PATTERNS }) {
 
 async function* attacksOf(route, operation, corpus, call) {
   const { method, url } = route;
-  const calls = corpus.CONVERSATIONS.flatMap(({ calls }) => calls).filter(
-    ([line]) => line.startsWith(`${method} `) && matches(route, line.split(' ')[1]),
-  );
-  const queries = calls.map(([line]) => Object.fromEntries(new URLSearchParams(line.split('?')[1])));
-  // Add a filter, because an unfiltered request would delete all ACLs.
-  if (url.endsWith('/acls') && queries.length === 0) queries.push({ principal: 'User:NAME' });
+  const { pathOf } = corpus;
+  const { queries, bodies } = corpus.validRequests(route, operation);
   const documented = (where) =>
     (operation?.parameters ?? []).filter((each) => each.in === where).map(({ name }) => name);
   const names = new Set([
@@ -166,13 +109,6 @@ async function* attacksOf(route, operation, corpus, call) {
     ...(registryPath.test(url) ? registryQuery : []),
   ]);
   const content = operation?.requestBody?.content['application/json'];
-  const known = [
-    ...calls.map(([, body]) => body),
-    ...moreBodies.filter(([end]) => end.test(`${method} ${url}`)).map(([, body]) => body),
-  ];
-  const bodies = known.filter((body) => body !== undefined);
-  if (bodies.length === 0 && content !== undefined)
-    bodies.push(JSON.parse(JSON.stringify(content.example ?? {}).replaceAll('"orders"', '"NAME"')));
   const path = `${pathOf(route)}?${new URLSearchParams(queries[0])}`;
   const valid = JSON.stringify(bodies[0]);
   const attack = (name, requests) => ({
@@ -200,9 +136,6 @@ async function* attacksOf(route, operation, corpus, call) {
   }
   if (bodies.length > 0)
     yield attack('many keys in the body', [[path, corpus.JSON_SHAPES['many keys'](sizes.jsonBytes)]]);
-  if (bodies.length === 0 && /^P/.test(method) && !url.endsWith('/receive')) {
-    throw new Error('no valid body is known: add one to test/fuzz/corpus/http.ts');
-  }
   for (const header of documented('header')) {
     yield attack(
       `long names in ${header}`,

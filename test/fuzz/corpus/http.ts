@@ -34,7 +34,7 @@ const own: Call[] = [
   ['GET /queues/NAME-b'],
   ['POST /cluster/elections', { topic: 'NAME', partition: 0, unclean: false }],
   ['POST /acls', { acls: [acl] }],
-  ['DELETE /acls?principal=User:NAME&resource=topic&name=NAME'],
+  ['DELETE /acls?principal=User:NAME&permission=allow&operation=read&resource=topic&name=NAME'],
   ['PUT /users/NAME', { password: 'secret' }],
   ['DELETE /users/NAME'],
   ['DELETE /topics/NAME/messages?partition=0&before=1'],
