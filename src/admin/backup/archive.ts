@@ -12,12 +12,14 @@ import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Acl } from '../../../protocol/acls.ts';
 import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
 import { bytesSource, type Store, StoreError } from '../../common/storage/store.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import type { TopicDefinition } from '../copy/topics.ts';
 import type { Quota } from '../quotas.ts';
+import { BACKUP_SHAPE, CHECKPOINT_SHAPE, INDEX_SHAPE, PRUNING_SHAPE, type Shape } from './shapes.ts';
 
 export interface ArchivedSegment {
   readonly id: string;
@@ -122,6 +124,7 @@ export class DamagedObject extends BackupError {
 }
 
 const VERSION = 1;
+const MAX_METADATA_BYTES = 256 * 1024 ** 2;
 const MISSING = 'is missing';
 const INDEX_KEY = 'index.json.gz';
 const CHECKPOINT_KEY = 'checkpoint.json.gz';
@@ -200,7 +203,7 @@ export class Archive {
       const id = BACKUP_KEY.exec(key)?.[1];
       if (id !== undefined) ids.add(id);
     }
-    const index = await this.#read<Index>(INDEX_KEY).catch(damage);
+    const index = await this.#read<Index>(INDEX_KEY, INDEX_SHAPE).catch(damage);
     if (index instanceof DamagedObject) {
       const isArchive = ids.size > 0 || index.fault !== MISSING;
       return { ids: [...ids].sort(), clusterId: undefined, damagedIndex: isArchive ? index : undefined };
@@ -215,7 +218,7 @@ export class Archive {
 
   async readBackup(id: string): Promise<Backup> {
     const key = `${BACKUPS}${id}.json.gz`;
-    const backup = await this.#read<Backup>(key);
+    const backup = await this.#read<Backup>(key, BACKUP_SHAPE);
     if (backup.id !== id) throw new DamagedObject(this.store, key, `is corrupt: it contains backup ${backup.id}`);
     return backup;
   }
@@ -233,7 +236,7 @@ export class Archive {
    * harmless: the backup just has to copy more data.
    */
   async readCheckpoint(): Promise<Checkpoint | undefined> {
-    const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY).catch(damage);
+    const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY, CHECKPOINT_SHAPE).catch(damage);
     return checkpoint instanceof DamagedObject ? undefined : checkpoint;
   }
 
@@ -257,7 +260,7 @@ export class Archive {
   /** The stored segments that a new backup may refer to. */
   async usableSegments(): Promise<Map<string, { readonly sizeBytes: number }>> {
     // Read the pruning list first, so that a segment being pruned is either still on that list or already deleted.
-    const pruning = await this.#read<{ keys: readonly string[] }>(PRUNING_KEY).catch(damage);
+    const pruning = await this.#read<{ keys: readonly string[] }>(PRUNING_KEY, PRUNING_SHAPE).catch(damage);
     const stored = await this.listSegments();
     for (const key of pruning instanceof DamagedObject ? [] : pruning.keys) stored.delete(key);
     return stored;
@@ -313,18 +316,22 @@ export class Archive {
     return this.store.put(key, source, { isShared: !key.startsWith(BACKUPS) });
   }
 
-  async #read<T>(key: string): Promise<T> {
+  async #read<T>(key: string, shape: Shape): Promise<T> {
     const bytes = await readObject(this.store, key);
     let content: T & { version: unknown };
     try {
-      content = JSON.parse(gunzipSync(bytes).toString());
+      content = Object(parseUntrustedJson(gunzipSync(bytes, { maxOutputLength: MAX_METADATA_BYTES }).toString()));
     } catch (cause) {
       throw new DamagedObject(this.store, key, 'is corrupt: it cannot be decompressed', { cause });
     }
-    if (content.version === VERSION) return content;
-    throw new BackupError(
-      `${key} in ${this.store.name} has format version ${content.version}; upgrade Samsa to read it`,
-    );
+    if (typeof content.version === 'number' && content.version !== VERSION) {
+      throw new BackupError(
+        `${key} in ${this.store.name} has format version ${content.version}; upgrade Samsa to read it`,
+      );
+    }
+    const invalid = content.version === VERSION ? shape(content, '')?.slice(1) : 'version';
+    if (invalid === undefined) return content;
+    throw new DamagedObject(this.store, key, `is corrupt: ${invalid} is invalid`);
   }
 }
 

@@ -122,6 +122,18 @@ export function aclsToRestore(
   return acls;
 }
 
+/**
+ * Confines ACLs from an archive to the resources that the restore creates, because anyone who can write to the archive
+ * can add ACLs to it (ADR 0127). Wildcard and prefixed ACLs become literal ones, and all others are dropped.
+ */
+export function confinedAcls(acls: readonly Acl[], topics: ReadonlySet<string>, groups: ReadonlySet<string>): Acl[] {
+  const confined = acls.flatMap((acl) => {
+    if (acl.resourceType === ResourceType.TOPIC) return narrow(acl, topics);
+    return acl.resourceType === ResourceType.GROUP ? narrow(acl, groups) : [];
+  });
+  return [...new Map(confined.map((acl) => [aclKey(acl), acl])).values()];
+}
+
 function denyRules(acls: readonly Acl[]): Acl[] {
   return acls.filter((acl) => acl.resourceType === ResourceType.TOPIC && acl.permissionType === AclPermission.DENY);
 }

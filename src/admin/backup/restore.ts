@@ -4,11 +4,13 @@
  * also record the progress, so running an interrupted restore again resumes it.
  */
 import { createHash } from 'node:crypto';
+import type { Acl } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { records } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { listGroups } from '../../client/groups/groups.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import {
   GROUP_METADATA_TOPIC,
@@ -17,10 +19,11 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { addAcls, readAcls } from '../copy/acls.ts';
+import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
 import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
+import { count } from '../health/finding.ts';
 import {
   checkMirrorSupport,
   createMirrorTopic,
@@ -31,7 +34,7 @@ import {
 } from '../mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
-import { aclsToRestore, addGroupConfigs, addQuotas, missingUsers, type Warn } from './cluster-state.ts';
+import { aclsToRestore, addGroupConfigs, addQuotas, confinedAcls, missingUsers, type Warn } from './cluster-state.ts';
 import { type Cut, findCut } from './cut.ts';
 import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
 import { isArchive } from './maintenance.ts';
@@ -57,6 +60,8 @@ export interface RestoreOptions extends TransferOptions {
   /** Topic configs that override the archived ones. */
   readonly configs?: ReadonlyMap<string, string>;
   readonly replicationFactor?: number | undefined;
+  /** Restores the archive's ACLs unchanged, even those that reach beyond the restored topics and groups. */
+  readonly allAcls?: boolean | undefined;
   /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
   /** If false, the archived group and transaction coordinator logs are not read, for example because they are damaged. */
@@ -78,6 +83,8 @@ export interface RestoreResult {
   }[];
   readonly groups: readonly string[];
   readonly acls: number;
+  /** The ACLs that the restore creates unless they exist. */
+  readonly aclRules: readonly Acl[];
   readonly schemaRecords: number;
   readonly warnings: readonly string[];
 }
@@ -141,7 +148,15 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     }
     await promoteTopics(cluster, isPromoting ? [...unfinished] : topics.map(({ topic }) => topic));
   }
-  return { backupId: source.backupId, topics, groups: [...groups].sort(), acls: acls.length, schemaRecords, warnings };
+  return {
+    backupId: source.backupId,
+    topics,
+    groups: [...groups].sort(),
+    acls: acls.length,
+    aclRules: acls,
+    schemaRecords,
+    warnings,
+  };
 }
 
 function selectTargets(source: RestoreSource, options: RestoreOptions, warn: Warn): Target[] {
@@ -287,8 +302,25 @@ async function planRestore(
 
   const existingAcls = await readAcls(cluster);
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
-  const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, surviving, isWhole && surviving.size === 0);
-  if (existingAcls === null && acls.length > 0) {
+  const archivedAcls = aclsToRestore(
+    source.state.acls,
+    existingAcls ?? [],
+    names,
+    surviving,
+    isWhole && surviving.size === 0,
+  );
+  const newGroups = new Set(offsets.map(({ group }) => group));
+  for (const { groupId } of archivedAcls.length > 0 ? await listGroups(cluster) : []) newGroups.delete(groupId);
+  const acls = options.allAcls ? archivedAcls : confinedAcls(archivedAcls, new Set(names.values()), newGroups);
+  const kept = new Set(acls.map(aclKey));
+  const withheld = archivedAcls.filter((acl) => !kept.has(aclKey(acl))).length;
+  if (existingAcls !== null && withheld > 0) {
+    warn(
+      `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will apply to those at most. ` +
+        'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
+    );
+  }
+  if (existingAcls === null && archivedAcls.length > 0) {
     warn('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
   const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];

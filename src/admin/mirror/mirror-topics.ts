@@ -14,6 +14,7 @@ import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { readReport } from '../../client/reports.ts';
 import { createTopic } from '../../client/topics.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
@@ -71,6 +72,10 @@ export async function createMirrorTopic(
   { name, partitions, configs, mirror, source, replicationFactor = -1 }: NewMirrorTopic,
   { validateOnly = false } = {},
 ): Promise<Record<string, string>> {
+  // Brokers act on the records of system topics, so a source or an archive must not supply them.
+  if (new SystemTopics(SCHEMAS_TOPIC).has(name)) {
+    throw new KafkaError('INVALID_TOPIC_EXCEPTION', `${name} is a system topic, and cannot be mirrored or restored`);
+  }
   const topic = {
     name,
     numPartitions: partitions,

@@ -1,6 +1,7 @@
 /** Implements `samsa acl list`, `samsa acl add` and `samsa acl remove`. */
 
 import {
+  type Acl,
   AclOperation,
   AclPermission,
   aclCodeName,
@@ -31,20 +32,21 @@ export interface AclFlags {
 }
 
 export async function listAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
-  const rows = [];
-  for (const filter of filters(flags)) {
-    for (const acl of await describeAcls(cluster, filter)) {
-      rows.push({
-        principal: acl.principal,
-        permission: nameOf(AclPermission, acl.permissionType),
-        operation: nameOf(AclOperation, acl.operation),
-        resource: nameOf(ResourceType, acl.resourceType),
-        pattern: nameOf(PatternType, acl.patternType),
-        name: acl.resourceName,
-        host: acl.host,
-      });
-    }
-  }
+  const acls: Acl[] = [];
+  for (const filter of filters(flags)) for (const acl of await describeAcls(cluster, filter)) acls.push(acl);
+  printAcls(output, acls);
+}
+
+export function printAcls(output: Session['output'], acls: readonly Acl[]): void {
+  const rows = acls.map((acl) => ({
+    principal: acl.principal,
+    permission: nameOf(AclPermission, acl.permissionType),
+    operation: nameOf(AclOperation, acl.operation),
+    resource: nameOf(ResourceType, acl.resourceType),
+    pattern: nameOf(PatternType, acl.patternType),
+    name: acl.resourceName,
+    host: acl.host,
+  }));
   const columns = ['principal', 'permission', 'operation', 'resource', 'pattern', 'name', 'host'];
   output.table(
     rows.sort((a, b) => byText('principal')(a, b) || byText('name')(a, b)),

@@ -13,6 +13,7 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { ExitCode } from '../exit-code.ts';
+import { printAcls } from './acl.ts';
 import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
 
 const STORE_TIMEOUT_MS = 30_000;
@@ -93,6 +94,7 @@ interface RestoreFlags extends SharedFlags {
   readonly replicationFactor?: number;
   readonly schemas: boolean;
   readonly history: boolean;
+  readonly allAcls?: boolean;
   readonly partialTransactions?: boolean;
   readonly partitions?: readonly string[];
 }
@@ -108,6 +110,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     configs: new Map(flags.config?.map(parseConfig)),
     schemasTopic: flags.schemas ? flags.schemasTopic : null,
     history: flags.history,
+    allAcls: flags.allAcls,
     replicationFactor,
     partialTransactions,
     partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
@@ -125,6 +128,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     finish(session, { ...result, changed: !dryRun }, warnings);
     const rows = topics.flatMap(({ topic, from, partitions }) => partitions.map((each) => ({ topic, from, ...each })));
     if (!output.isJson) output.table(rows, ['topic', 'from', 'partition', 'start', 'end']);
+    if (!output.isJson && acls > 0) printAcls(output, result.aclRules);
     const content = [
       count(topics.length, 'topic'),
       count(groups.length, 'group'),

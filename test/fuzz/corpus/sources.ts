@@ -4,7 +4,7 @@ import { createServer, type Socket } from 'node:net';
 import { codec } from '../../../protocol/codec.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { decodeRequestHeader, encodeResponseHeader, peekRequest } from '../../../protocol/headers.ts';
-import { allBatches, type NewRecord } from '../../../protocol/records/batch.ts';
+import { allBatches, BatchView, type NewRecord } from '../../../protocol/records/batch.ts';
 import { buildBatch, withCodec } from '../../../protocol/records/builder.ts';
 import { compress } from '../../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
@@ -92,8 +92,14 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
 
 /** Starts a server on loopback that acts as a one-broker cluster without groups or ACLs. */
 export async function startSource({ topics, tamper = (frame) => frame }: SourceContent) {
-  const logs = new Map(Object.entries(topics).map(([name, stored]) => [name, stored.flatMap(allBatches)]));
-  const endOf = (topic: string): number => logs.get(topic)?.at(-1)?.nextOffset ?? 0;
+  const logs = new Map(
+    Object.entries(topics).map(([name, stored]) => [name, stored.map((bytes) => new BatchView(bytes))]),
+  );
+  const endOf = (topic: string): number =>
+    (logs.get(topic) ?? []).reduce(
+      (end, { nextOffset }) => (Number.isSafeInteger(nextOffset) ? Math.max(end, nextOffset) : end),
+      0,
+    );
   const read = (topic: string, offset: number, maxBytes: number): Buffer => {
     const parts: Buffer[] = [];
     for (const batch of logs.get(topic) ?? []) {

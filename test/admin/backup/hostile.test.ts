@@ -1,0 +1,54 @@
+/** An archive is untrusted input: whoever can write to the bucket can edit a backup so that it still verifies. */
+import { expect, test } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { readAcls } from '../../../src/admin/copy/acls.ts';
+import { ARCHIVES, editBackup } from '../../fuzz/corpus/archives.ts';
+import { startNode, temporaryDirectory } from './support.ts';
+
+const SECURED = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
+
+async function backUp(): Promise<string> {
+  const directory = temporaryDirectory();
+  const { broker, json, close } = await startNode({ topics: { orders: 1 } });
+  await broker.produce('orders', { value: 'a' });
+  await json('backup', '--to', directory);
+  await close();
+  return directory;
+}
+
+test.each(Object.entries(ARCHIVES))('a restore refuses a backup with %s', async (_, { edit, error }) => {
+  const directory = await backUp();
+  editBackup(directory, edit);
+  const { run } = await startNode();
+  expect(await run('restore', '--from', directory)).toMatchObject({ code: 1, stderr: expect.stringMatching(error) });
+});
+
+test('an edited backup grants nothing beyond what it restores, and a dry run lists every ACL', async () => {
+  const directory = await backUp();
+  const acl = (resourceType: number, resourceName: string) => ({
+    ...{ resourceType, resourceName, patternType: PatternType.LITERAL, principal: 'User:mallory', host: '*' },
+    ...{ operation: AclOperation.ALL, permissionType: AclPermission.ALLOW },
+  });
+  const { CLUSTER, TOPIC, GROUP, TRANSACTIONAL_ID } = ResourceType;
+  const acls = [
+    acl(CLUSTER, 'kafka-cluster'),
+    acl(TOPIC, '*'),
+    acl(TOPIC, 'payroll'),
+    acl(GROUP, 'hr'),
+    acl(TRANSACTIONAL_ID, '*'),
+  ];
+  const offsets = [{ group: 'hr', topic: 'orders', partition: 0, offset: 0, metadata: '', isShareGroup: false }];
+  editBackup(directory, (backup) => JSON.stringify({ ...backup, acls, offsets }));
+  const { cluster, run, json } = await startNode({ topics: { payroll: 1 }, configs: SECURED });
+  await json('group', 'reset', 'hr', '--to', 'earliest', '--topic', 'payroll');
+  const { stdout } = await run('restore', '--from', directory, '--dry-run', '--all-acls');
+  expect(stdout).toMatch(/User:mallory +allow +all +cluster/);
+  expect(await run('restore', '--from', directory)).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/5 ACLs .* --all-acls/),
+  });
+  expect(await readAcls(cluster)).toEqual([acl(TOPIC, 'orders')]);
+});
