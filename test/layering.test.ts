@@ -78,6 +78,8 @@ const folderRules: ImportRules = {
   'broker/security': [...configured, 'common/security', 'broker/config', 'broker/metadata'],
   'broker/replication': withMetadata,
   'broker/coordinator': withMetadata,
+  // Coordinators reach their partitions only through this adapter.
+  'broker/coordinator/coordinator-partitions.ts': [...withMetadata, 'broker/replication', 'broker/coordinator'],
   'broker/tier': [...withMetadata, 'common/storage', 'broker/replication'],
   'broker/share': [...withMetadata, 'broker/replication', 'broker/coordinator'],
   'broker/scheduler': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
@@ -86,7 +88,7 @@ const folderRules: ImportRules = {
   'broker/ports.ts': [...withMetadata, 'broker/settings', 'broker/peers'],
   'broker/peers': clusterClient,
   'broker/dispatch': clusterClient,
-  'broker/health': [...withMetadata, 'broker/raft', 'admin/health'],
+  'broker/health': [...withMetadata, 'broker/raft', 'broker/replication', 'broker/tier', 'admin/health'],
   'broker/mirroring': [...clusterClient, 'admin'],
   'broker/balancing': [...clusterClient, 'admin'],
   'broker/metrics': [

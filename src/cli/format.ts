@@ -27,7 +27,7 @@ import {
   NEW_CLUSTER_VERSION,
   supportedReleases,
 } from '../broker/metadata/releases.ts';
-import { clusterIdOf, otherControllers } from '../broker/node/first-start.ts';
+import { clusterIdOf, otherControllers } from '../broker/peers/first-start.ts';
 import { ConfigError } from '../common/config/config-error.ts';
 import { SystemClock } from '../common/platform/clock.ts';
 import { diskAdvice } from '../common/platform/files/disk-advice.ts';

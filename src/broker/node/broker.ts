@@ -17,6 +17,7 @@ import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import { dataSafetyProblems } from '../health/data-safety.ts';
 import { brokerDiskProblems } from '../health/disk-problems.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
+import { tierProblems } from '../health/tier-problems.ts';
 import { resetMetadata } from '../metadata/control/reset-control.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
@@ -27,7 +28,6 @@ import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.ts';
-import { tierProblems } from './open-tier.ts';
 
 export type { BrokerOptions };
 

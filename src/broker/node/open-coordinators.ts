@@ -1,33 +1,27 @@
 import { setMaxListeners } from 'node:events';
 import { ConfigResourceType, CoordinatorType } from '../../../protocol/constants.ts';
-import { errorName, KafkaError } from '../../../protocol/errors.ts';
-import { WRITE_TXN_MARKERS } from '../../../protocol/schema/27-write-txn-markers.ts';
-import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
+import { CoordinatorPartitions } from '../coordinator/coordinator-partitions.ts';
 import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
-import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import { StateBudget } from '../coordinator/runtime/state-budget.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
-import type { MarkerChannel } from '../coordinator/transaction/endings.ts';
-import type { MarkerErrors, TransactionMarker } from '../coordinator/transaction/requests.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { SharePositions } from '../handlers/context.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
-import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
+import { markerChannel } from '../peers/marker-channel.ts';
 import type { ProducerIds } from '../peers/producer-ids.ts';
 import { sharePositions } from '../peers/share-positions.ts';
 import { openTransactionalWrites, VerificationStats } from '../peers/transaction-checks.ts';
 import type { BrokerPorts } from '../ports.ts';
-import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TransactionalWrite, TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
+import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import {
   offsetsTopic,
   scheduledMessagesTopic,
@@ -167,112 +161,5 @@ export function openCoordinators(
     transactionalWrites,
     verifications,
     abortCoordinatorRequests,
-  };
-}
-
-/** Gives coordinators access to the partitions that store their records. */
-class CoordinatorPartitions implements PartitionWriter {
-  readonly #replicas: ReplicaManager;
-  readonly #transactionalWrites: TransactionalWrites;
-  readonly #listeners = new Map<string, Set<(highWatermark: number) => void>>();
-
-  constructor(replicas: ReplicaManager, transactionalWrites: TransactionalWrites) {
-    this.#replicas = replicas;
-    this.#transactionalWrites = transactionalWrites;
-    replicas.onPartitionChange((partition) => this.#notifyListeners(partition));
-  }
-
-  async append(
-    topicPartition: TopicPartition,
-    batch: Buffer,
-    leaderEpoch: number,
-    transactionVersion = 0,
-  ): Promise<{ lastOffset: number }> {
-    const partition = this.#replicas.get(topicPartition);
-    partition.checkLeader(leaderEpoch);
-    // As in Kafka, transaction state is written with acks=all.
-    if (topicPartition.topic === TRANSACTION_STATE_TOPIC) partition.leader.checkEnoughInSync();
-    const rules = { transactionVersion, ...this.#transactionalWrites.rules };
-    const { lastOffset } = await partition.append(batch, 'coordinator', rules);
-    return { lastOffset };
-  }
-
-  async verify(topicPartition: TopicPartition, producer: Omit<TransactionalWrite, 'baseSequence'>): Promise<void> {
-    const partition = this.#replicas.get(topicPartition);
-    // Batches written by a coordinator have no sequence numbers, so use 0 as a placeholder.
-    const write = { ...producer, baseSequence: 0 };
-    await new Promise<void>((verified, refused) =>
-      this.#transactionalWrites.admit(partition, write, { verified, refused }),
-    );
-  }
-
-  highWatermark(topicPartition: TopicPartition): number {
-    return this.#replicas.get(topicPartition).log.highWatermark;
-  }
-
-  onHighWatermark(topicPartition: TopicPartition, listener: (highWatermark: number) => void): () => void {
-    const key = partitionName(topicPartition);
-    const listeners = this.#listeners.get(key) ?? new Set();
-    this.#listeners.set(key, listeners);
-    listeners.add(listener);
-    return () => {
-      listeners.delete(listener);
-      if (listeners.size === 0) this.#listeners.delete(key);
-    };
-  }
-
-  settled(topicPartition: TopicPartition): Promise<void> {
-    return this.#replicas.get(topicPartition).log.settled();
-  }
-
-  async read(topicPartition: TopicPartition, startOffset: number, maxBytes: number): Promise<{ records: Buffer[] }> {
-    const limits = { maxBytes, minOneMessage: true, isolation: 'logEnd' } as const;
-    const { records } = await this.#replicas.get(topicPartition).read(startOffset, limits);
-    return { records };
-  }
-
-  reportCorruption({ topic, partition }: TopicPartition, offset: number): void {
-    this.#replicas.find(topic, partition)?.log.reportCorruption(offset);
-  }
-
-  maxBatchBytes(topicPartition: TopicPartition): number {
-    return this.#replicas.get(topicPartition).log.config.maxMessageBytes;
-  }
-
-  logStartOffset(topicPartition: TopicPartition): number {
-    return this.#replicas.get(topicPartition).log.logStartOffset;
-  }
-
-  logEndOffset(topicPartition: TopicPartition): number {
-    return this.#replicas.get(topicPartition).log.logEndOffset;
-  }
-
-  deleteRecordsBefore(topicPartition: TopicPartition, offset: number): void {
-    const partition = this.#replicas.get(topicPartition);
-    partition.checkLeader(-1);
-    partition.deleteRecordsBefore(offset);
-  }
-
-  #notifyListeners({ name, log }: Partition): void {
-    const listeners = this.#listeners.get(name);
-    if (listeners !== undefined) for (const listener of [...listeners]) listener(log.highWatermark);
-  }
-}
-
-/** Sends transaction markers to partition leaders. */
-function markerChannel(brokerClient: BrokerClient, image: () => MetadataImage): MarkerChannel {
-  return {
-    leaderOf: ({ topic, partition }) => image().topicsByName.get(topic)?.partitions.get(partition)?.leader,
-    async write(brokerId, { committed, partitions, ...marker }: TransactionMarker): Promise<MarkerErrors> {
-      const topics = byTopic(partitions).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
-      const request = { markers: [{ ...marker, transactionResult: committed, topics }] };
-      const response = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
-      const codes = new Map<string, number>();
-      for (const { name: topic, partitions: written } of response.markers[0]?.topics ?? []) {
-        for (const { partitionIndex: partition, errorCode } of written)
-          codes.set(partitionName({ topic, partition }), errorCode);
-      }
-      return partitions.map((each) => errorName(codes.get(partitionName(each)) ?? -1));
-    },
   };
 }

@@ -1,23 +1,21 @@
 /** Connects a node to its cluster: the metadata log, the controller channel, and the broker lifecycle. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { BoundListener, FrameHandler } from '../../common/net/connection.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Network } from '../../common/platform/network/network.ts';
 import type { ControllerAddress } from '../config/quorum-config.ts';
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
 import { MetadataNode } from '../metadata/metadata-node.ts';
 import { ControllerChannel } from '../peers/controller-channel.ts';
+import { endedBrokers } from '../peers/ended-brokers.ts';
+import { type FirstStartPorts, firstStart } from '../peers/first-start.ts';
 import { QuorumNetwork } from '../peers/quorum-network.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { VoterEndpoint } from '../raft/messages.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
 import { raftConfig, snapshotConfig } from '../settings/settings.ts';
-import { type FirstStartPorts, firstStart } from './first-start.ts';
 import { controllerEndpoints } from './listeners.ts';
 
 export interface ClusterMember {
@@ -162,36 +160,4 @@ function registerController(
         isInFlight = false;
       });
   });
-}
-
-/**
- * The timeout for the connection attempt that checks whether a broker is still running. If the attempt times out, the
- * broker may or may not be running.
- */
-const CONNECT_TIMEOUT_MS = 1_000;
-
-/**
- * Returns a function that checks whether a broker process has exited, meaning that its host is reachable but its
- * inter-broker port is closed. If the host is unreachable, the broker may still be running (ADR 0034).
- * @param listenerName the name of the inter-broker listener. A controller-only node may not know this name; in that
- * case, a broker counts as exited only if all of its ports are closed
- */
-function endedBrokers(
-  listenerName: string,
-  ports: { readonly clock: Clock; readonly network: Network },
-): (endpoints: readonly VoterEndpoint[]) => Promise<boolean> {
-  const isClosed = async ({ host, port }: VoterEndpoint): Promise<boolean> => {
-    try {
-      const address = { host, port, connectTimeoutMs: CONNECT_TIMEOUT_MS, maxFrameBytes: 0 };
-      (await ClientSocket.connect({ ...address, ...ports })).close();
-      return false;
-    } catch (failure) {
-      return failure instanceof ConnectionError && failure.isRefused;
-    }
-  };
-  return async (endpoints) => {
-    const named = endpoints.filter(({ name }) => name === listenerName);
-    const closed = await Promise.all((named.length > 0 ? named : endpoints).map(isClosed));
-    return closed.length > 0 && !closed.includes(false);
-  };
 }

@@ -1,17 +1,16 @@
 /** Wires tiered storage to the rest of the broker. Its code is loaded only if remote storage is configured. */
 
-import { MAX_FAILING_TOPICS, type TierReport } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
+import { NO_STORE, reportWithoutStore } from '../health/tier-problems.ts';
 import { configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
-import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Tier, TierOptions } from '../tier/tier.ts';
 
 interface Dependencies extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory' | 'repair'> {
@@ -58,18 +57,6 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
   return tier;
 }
 
-const NO_STORE =
-  'some topics are tiered, but this broker has no remote storage, so it neither serves their old records nor deletes ' +
-  'their local ones: set samsa.remote.storage, and restart it';
-
-function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: number): TierReport | null {
-  const tiered = [...replicas.all()].filter(({ log }) => log.config.tiering !== null);
-  if (tiered.length === 0) return null;
-  const topics = [...new Set(tiered.map(({ topicPartition }) => topicPartition.topic))].slice(0, MAX_FAILING_TOPICS);
-  const failure = { partitions: tiered.length, topics, sinceMs, reason: NO_STORE, waitingBytes: 0 };
-  return { remoteBytes: [], failure };
-}
-
 /**
  * Notifies tiered storage of a metadata change. If this broker has no remote storage, this instead logs an error about
  * any topics that require it.
@@ -83,13 +70,4 @@ export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, 
     .filter(({ type, name }) => type === ConfigResourceType.TOPIC && view.logConfig(name).tiering !== null)
     .map(({ name }) => name);
   if (topics.length > 0) loggers.named('samsa.log').error({ topics }, NO_STORE);
-}
-
-/** Problems with tiered topics on this broker. The messages omit topic names, because `/health` is unauthenticated. */
-export function tierProblems(tier: Tier | null, replicas: Pick<ReplicaManager, 'all'>): string[] {
-  if (tier === null) return [...replicas.all()].some(({ log }) => log.config.tiering !== null) ? [NO_STORE] : [];
-  const { length } = tier.failing();
-  return length === 0
-    ? []
-    : [`remote storage is failing for ${length} partitions, so their disks are filling up: see the broker log`];
 }

@@ -9,7 +9,7 @@ import { CONTROLLER_REGISTRATION } from '../../../protocol/schema/70-controller-
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { NEW_NODE } from '../../broker/metadata/control/broker-control.ts';
 import { supportedFeatures } from '../../broker/metadata/features.ts';
-import { RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
+import { RETRY_MS } from '../../broker/peers/cluster-bootstrap.ts';
 import type { NodeClient } from '../../broker/peers/node-client.ts';
 import { NodeConnections } from '../../broker/peers/node-connections.ts';
 import type { ClientPorts } from '../../client/broker-connection.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ConfigSource } from '../../../protocol/constants.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { otherControllers } from '../../../src/broker/node/first-start.ts';
+import { otherControllers } from '../../../src/broker/peers/first-start.ts';
 import { NewNodes } from '../../simulation/new-nodes.ts';
 import * as api from '../../support/apis.ts';
 
