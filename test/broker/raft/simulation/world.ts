@@ -257,6 +257,8 @@ export class World {
       if (raft === undefined) continue;
       if (raft.isLeader && this.safety.leads(key.id, raft.epoch)) {
         this.safety.leadsWith(disk.writtenLog.entries, disk.writtenLog.startOffset, key.id, raft.epoch);
+        // Random crashes rarely hit the moment after an election, when the votes must already be on disk.
+        if (!this.#isCalm && this.simulation.chance(0.1)) this.simulation.time.nextTurn(() => this.#crashAll());
       }
       const highWatermark = raft.highWatermark ?? -1;
       if (highWatermark < node.highWatermark) {
@@ -307,7 +309,7 @@ export class World {
       if (node === undefined) return;
       this.#crash(node);
     } else if (dice < 0.4) {
-      for (const node of running) this.#crash(node);
+      this.#crashAll();
     } else if (dice < 0.6) {
       this.#cut = this.nodes.filter(() => simulation.chance(0.4)).map(({ key }) => key.id);
       simulation.time.after(simulation.count(30, 400), () => {
@@ -319,6 +321,10 @@ export class World {
     } else if (this.#options.changesVoters) {
       this.#changeVoters();
     }
+  }
+
+  #crashAll(): void {
+    for (const node of this.nodes) if (node.raft !== undefined) this.#crash(node);
   }
 
   #crash(node: SimulatedNode): void {
