@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { ensureInstalled, root } from './bootstrap.mjs';
 import { installed } from './release/install.mjs';
 import { collectPages } from './site/pages.mjs';
-import { adrIndex, apiReference, cliReference, httpReference } from './site/references.mjs';
+import { apiReference, cliReference, httpReference } from './site/references.mjs';
 
 const site = join(root, '.cache', 'site');
 const config = join(root, 'docs', '.vitepress');
@@ -20,7 +20,7 @@ run(join(root, 'scripts', 'build.mjs'), '--types');
 rmSync(site, { recursive: true, force: true });
 cpSync(config, join(site, '.vitepress'), { recursive: true });
 symlinkSync(tools, join(site, 'node_modules'), 'junction');
-const files = [...collectPages(), ...(await cliReference()), ...(await httpReference()), adrIndex()];
+const files = [...collectPages(), ...(await cliReference()), ...(await httpReference())];
 for (const [path, content] of files) {
   mkdirSync(dirname(join(site, path)), { recursive: true });
   writeFileSync(join(site, path), content);

@@ -25,8 +25,8 @@ const LANGUAGES = {
  * grow into a copy of the repository.
  */
 const MAX_LINKED_FILES = 20;
-/** Pages that the site generates in place of these paths. */
-const GENERATED = new Map([
+/** Paths that get no page of their own, and the pages to which their links lead. */
+const REDIRECTED = new Map([
   ['docs/adr', 'adr/index.md'],
   ['docs/README.md', 'index.md'],
 ]);
@@ -41,7 +41,7 @@ export function collectPages() {
   sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
   const pages = [];
   for (const source of sources) {
-    if (GENERATED.has(source)) continue;
+    if (REDIRECTED.has(source)) continue;
     if (IMAGE.test(source)) {
       pages.push([pageOf(source), readFileSync(posix.join(root, source))]);
       continue;
@@ -59,7 +59,8 @@ export function collectPages() {
 }
 
 function pageOf(source) {
-  if (GENERATED.has(source)) return GENERATED.get(source);
+  if (REDIRECTED.has(source)) return REDIRECTED.get(source);
+  if (source === 'docs/adr/README.md') return 'adr/index.md';
   if (source === 'CHANGELOG.md' || source === 'CONTRIBUTING.md') return source.toLowerCase();
   if (source.startsWith('docs/') && (source.endsWith('.md') || IMAGE.test(source))) return source.slice('docs/'.length);
   if (IMAGE.test(source)) return `source/${source}`;

@@ -1,6 +1,6 @@
 /** Generates the site's reference pages from the built package. Each page is a `[path in the site, content]` pair. */
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -57,16 +57,6 @@ function raw(html) {
 function unescaped(html) {
   const characters = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
   return html.replaceAll(/&(\w+|#39);/g, (_, name) => characters[name]);
-}
-
-export function adrIndex() {
-  const folder = join(root, 'docs', 'adr');
-  const rows = readdirSync(folder).map((name) => {
-    const [, number, title] = /^# (\d+)\W+(.*)/.exec(readFileSync(join(folder, name), 'utf8'));
-    return `| ${number} | [${title}](${name}) |`;
-  });
-  const intro = 'Each architecture decision record (ADR) explains a choice that may look unusual in the code.';
-  return ['adr/index.md', `# Design decisions\n\n${intro}\n\n| ADR | Decision |\n| --- | --- |\n${rows.join('\n')}\n`];
 }
 
 /** Writes the TypeDoc options for the published declarations, and returns their path. */
