@@ -55,6 +55,9 @@ export async function wheelScenarios(out, home, isFull) {
   ]);
   if (!isFull) return python;
   await scenario("python: the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));
+  await scenario('python: consumers of three client libraries stay connected across resets', () =>
+    ownTests(project('running'), 'test_running_application.py', 'default'),
+  );
   await scenario('python: killing pytest -n 2 with SIGKILL leaves no broker running', () =>
     killRunner(project('killed-xdist'), 2),
   );
@@ -102,9 +105,9 @@ async function isolation({ cwd, env }, plain) {
   return `development broker on ${address}`;
 }
 
-async function ownTests(options, file) {
+async function ownTests(options, file, warnings = 'error') {
   cpSync(join(PACKAGE, 'tests'), options.cwd, { recursive: true });
-  return passedIn(await output(['pytest', '-W', 'error', '--tb=short', file], options));
+  return passedIn(await output(['pytest', '-W', warnings, '--tb=short', file], options));
 }
 
 /** Each example starts with a comment that names its file. */

@@ -7,6 +7,7 @@ import type { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { Init } from '../services/init/init.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
+import type { ConnectedConsumers } from './connected-consumers.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedClient, type WaitOptions } from './embedded-client.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
@@ -36,6 +37,7 @@ export interface EmbeddedParts {
   readonly clock: AdjustableClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
+  readonly consumers: ConnectedConsumers;
   /** The wall clock, for code that waits for the broker. */
   readonly wallClock: Clock;
   /** Called after the broker has stopped. */
@@ -62,13 +64,15 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly #clock: AdjustableClock;
   readonly #faults: Faults;
   readonly #earlierTopics: EarlierTopics;
+  readonly #consumers: ConnectedConsumers;
   readonly #cleanUp: () => Promise<void>;
   /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('broker');
 
   /** @internal */
-  constructor({ launched, relaunch, topics, init, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
+  constructor(parts: EmbeddedParts) {
+    const { launched, relaunch, topics, init, clock, faults, earlierTopics, consumers, wallClock, cleanUp } = parts;
     // Include the node ID in the transactional ID, since other brokers in the cluster may also be embedded.
     super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
     this.#launched = launched;
@@ -81,6 +85,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     this.faults = faults;
     this.#faults = faults;
     this.#earlierTopics = earlierTopics;
+    this.#consumers = consumers;
     this.#topics = topics;
     this.#init = init;
   }
@@ -193,6 +198,9 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
    * Requests held by faults are dropped and their connections closed. Other clients stay connected. The clock returns to
    * real time. If the in-memory disk has failed, a new broker takes over the ports and all connections are closed.
    * Concurrent resets are serialized. After resetting, rejects if `faults.verify()` would have thrown.
+   *
+   * Connected consumers first give up their partitions, which takes until their next heartbeat. They then read their
+   * topics, which are recreated empty, from offset 0.
    */
   reset(): Promise<void> {
     return this.#lifetime.reset(() => this.#faults.expectations.verifyAfter(() => this.#reset()));
@@ -211,7 +219,15 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       this.#launched = await this.#relaunch(addresses);
       return;
     }
-    await this.#launched.http?.reset();
+    const { broker, client, http, initOptions } = this.#launched;
+    await http?.reset();
+    await this.#consumers.reset(client, {
+      wipe: () => this.#wipe(),
+      seed: async () => this.#init?.apply(broker, initOptions),
+    });
+  }
+
+  async #wipe(): Promise<void> {
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
     // different partition count.
     const { broker, client, initOptions } = this.#launched;
@@ -221,7 +237,6 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       createMissingTopics(client, this.#topics),
     ]);
     this.#earlierTopics.add(gone);
-    await this.#init?.apply(broker, initOptions);
   }
 
   /**
@@ -235,6 +250,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   async #close(resetDone: Promise<void>): Promise<void> {
     this.forgetContent();
     this.#faults.abandon();
+    this.#consumers.close();
     await resetDone;
     try {
       await this.#launched.stop();

@@ -19,6 +19,7 @@ import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
+import { Signal } from './signal.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
 import { type MessageStream, messageStream, type StartOffset, type StreamOptions, startOffset } from './stream.ts';
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
@@ -248,7 +249,8 @@ export abstract class EmbeddedClient {
 
   /**
    * Waits until a group has committed the end offset of every partition that it consumes, and resolves to the offsets.
-   * On timeout, rejects with an error that describes what is still unread.
+   * On timeout, rejects with an error that describes what is still unread. By default, librdkafka commits a record
+   * while its handler is still running; set `enable.auto.offset.store=false` to make this wait cover the handler.
    */
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     return this.waitFor(async () => {
@@ -377,12 +379,4 @@ async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T 
   } catch (failure) {
     return { failure };
   }
-}
-
-/** A one-shot signal. Once `raise` has been called, the `raised` promise stays resolved. */
-class Signal {
-  raise: () => void = () => {};
-  readonly raised = new Promise<void>((resolve) => {
-    this.raise = resolve;
-  });
 }

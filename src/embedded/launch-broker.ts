@@ -9,10 +9,12 @@ import { temporaryDirectory } from '../common/platform/files/temporary-directory
 import { type Logger, silentLogger } from '../common/platform/logging/logger.ts';
 import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
 import type { InitState } from '../services/init/init-state.ts';
+import { ConnectedConsumers } from './connected-consumers.ts';
 import { type ConsoleLike, loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
 import { Faults } from './faults/faults.ts';
+import { inOrder } from './interceptors.ts';
 import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 import { loadInit } from './load-init.ts';
@@ -75,6 +77,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   let ports: StoragePorts = {};
   const faults = new Faults({ clock, disk: () => ports.fs ?? null, ownClientId: OWN_CLIENT_ID });
   const earlierTopics = new EarlierTopics();
+  const consumers = new ConnectedConsumers(wallClock, OWN_CLIENT_ID);
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);
     return launch({
@@ -94,12 +97,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       advice: setup.isInMemory
         ? 'call reset() to start a new one'
         : 'close it, repair the disk, and start a new one with the same directory',
-      intercept: (intercepted) => {
-        const held = faults.intercept(intercepted);
-        return held === undefined
-          ? earlierTopics.intercept(intercepted)
-          : held.then(() => earlierTopics.intercept(intercepted));
-      },
+      intercept: inOrder([consumers, faults, earlierTopics]),
       clock,
       logger: loggerOf(logger),
       ...ports,
@@ -117,6 +115,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       clock,
       faults,
       earlierTopics,
+      consumers,
       wallClock,
       cleanUp: setup.cleanUp,
     });

@@ -4,7 +4,7 @@ import {
   getTelemetrySubscriptionsRequest,
   getTelemetrySubscriptionsResponse,
 } from '../../protocol/schema/71-get-telemetry-subscriptions.ts';
-import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from '../../src/index.ts';
+import { type EmbeddedBroker, type StartBrokerOptions, startBroker, startCluster } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
@@ -138,6 +138,68 @@ describe('reset', () => {
     await broker.reset();
     expect(await ports()).toEqual(before);
     await broker.produce('t', { value: 'a' });
+  });
+});
+
+describe('reset with connected consumers', () => {
+  const UNKNOWN_MEMBER_ID = 25;
+  const groupId = 'billing';
+  const join = (client: RawClient) =>
+    client.request(api.joinGroup, 3, {
+      groupId,
+      sessionTimeoutMs: 1_800_000,
+      rebalanceTimeoutMs: NEVER_MS,
+      memberId: '',
+      protocolType: 'test',
+      protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
+    });
+
+  /** Joins the group, and looks up its offsets for `orders`, as a consumer does after its assignment. */
+  async function member(address: string) {
+    const client = await connected({ port: Number(address.split(':')[1]) });
+    await expect
+      .poll(async () => (await client.request(api.findCoordinator, 2, { key: groupId, keyType: 0 })).errorCode)
+      .toBe(0);
+    const { memberId, generationId } = await join(client);
+    const identity = { groupId, memberId, generationId };
+    expect((await client.request(api.syncGroup, 2, { ...identity, assignments: [] })).errorCode).toBe(0);
+    await client.request(api.offsetFetch, 5, { groupId, topics: [{ name: 'orders', partitionIndexes: [0] }] });
+    return { client, identity };
+  }
+
+  test.each([
+    ['broker', () => startBroker()],
+    ['cluster', () => startCluster({ brokers: 1 })],
+  ])('of a %s keeps the data until a member rejoins, and then starts it at offset 0', async (_, start) => {
+    const broker = await start();
+    onTestFinished(() => broker.close());
+    await broker.createTopic('orders', { numPartitions: 2 });
+    await broker.produce('other', { value: 'a' });
+    await broker.produce('orders', { value: 'tea' });
+    await broker.committedOffsets(groupId);
+    const { client, identity } = await member(broker.bootstrapServers);
+
+    const reset = broker.reset();
+    await expect.poll(async () => (await client.request(api.heartbeat, 2, identity)).errorCode).toBe(UNKNOWN_MEMBER_ID);
+    expect(text(await broker.records('orders'))).toEqual(['tea']);
+    await Promise.all([join(client), reset]);
+
+    expect(await broker.topics()).toEqual(['orders']);
+    expect(await broker.records('orders')).toEqual([]);
+    expect(await broker.committedOffsets(groupId)).toEqual([
+      { topic: 'orders', partition: 0, offset: 0 },
+      { topic: 'orders', partition: 1, offset: 0 },
+    ]);
+  });
+
+  test('leaves nothing behind for a member that disconnects instead of rejoining', async () => {
+    const broker = await started();
+    await broker.createTopic('orders');
+    await broker.committedOffsets(groupId);
+    const { client } = await member(broker.bootstrapServers);
+    await Promise.all([broker.reset(), client.close()]);
+    expect(await broker.topics()).toEqual([]);
+    expect(await broker.committedOffsets(groupId)).toEqual([]);
   });
 });
 

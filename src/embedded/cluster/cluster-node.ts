@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import type { Intercepted, Interceptor } from '../../broker/dispatch/dispatcher.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -14,9 +13,11 @@ import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
 import type { Init } from '../../services/init/init.ts';
+import type { ConnectedConsumers } from '../connected-consumers.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
 import type { FaultInjector } from '../faults/active-fault.ts';
 import { Faults } from '../faults/faults.ts';
+import { inOrder } from '../interceptors.ts';
 import { addressesOf, type LaunchedBroker, launch, type Settings } from '../launch.ts';
 import type { RequestClient } from '../link.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
@@ -55,6 +56,7 @@ export interface ClusterParts {
   /** Cluster-wide faults. */
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
+  readonly consumers: ConnectedConsumers;
   readonly losesWrites: boolean;
   /** Call this whenever a broker's state changes. */
   readonly changed: () => void;
@@ -79,18 +81,6 @@ export interface ClusterBroker {
   readonly faults: FaultInjector;
   /** Sends any Kafka request to this broker without a socket. */
   readonly client: Pick<RequestClient, 'request'>;
-}
-
-/** Runs the interceptors in sequence; each may hold the request. */
-function interceptInOrder(
-  [first, ...others]: readonly { readonly intercept: Interceptor }[],
-  intercepted: Intercepted,
-): Promise<void> | undefined {
-  if (first === undefined) return undefined;
-  const held = first.intercept(intercepted);
-  return held === undefined
-    ? interceptInOrder(others, intercepted)
-    : held.then(() => interceptInOrder(others, intercepted));
 }
 
 /** Returns a broker's host name on the simulated network. */
@@ -221,7 +211,7 @@ export class ClusterNode implements ClusterBroker {
   }
 
   async #launch(ports: ReturnType<SimulatedMachine['boot']>, livenessClock: Clock): Promise<LaunchedBroker> {
-    const { clusterId, controllers, settings, logger, faults, earlierTopics, defersHttp } = this.#parts;
+    const { clusterId, controllers, settings, logger, faults, earlierTopics, consumers, defersHttp } = this.#parts;
     const { nodeId } = this;
     const isController = controllers.includes(nodeId);
     const voters = controllers.map((id) => `${id}@${nameOf(id)}:${CONTROLLER_PORT}`);
@@ -249,7 +239,7 @@ export class ClusterNode implements ClusterBroker {
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
-      intercept: (intercepted) => interceptInOrder([faults, this.faults, earlierTopics], intercepted),
+      intercept: inOrder([consumers, faults, this.faults, earlierTopics]),
       topics: [],
       ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',

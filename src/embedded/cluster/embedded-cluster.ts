@@ -245,15 +245,16 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
 
   /**
    * Removes everything that clients have created, and recreates the `topics` and `init` of `startCluster`. Starts any
-   * stopped brokers, heals the network, removes faults and returns the clock to real time. Concurrent resets are
-   * serialized. After resetting, rejects if `faults.verify()` would have thrown.
+   * stopped brokers, heals the network, removes faults and returns the clock to real time. Connected consumers are
+   * handled as in `EmbeddedBroker.reset`. Concurrent resets are serialized. After resetting, rejects if
+   * `faults.verify()` would have thrown.
    */
   reset(): Promise<void> {
     return this.#lifetime.reset(() => this.#parts.faults.expectations.verifyAfter(() => this.#reset()));
   }
 
   async #reset(): Promise<void> {
-    const { nodes, faults, earlierTopics, topics, init, testClock } = this.#parts;
+    const { nodes, faults, consumers, testClock } = this.#parts;
     this.forgetContent();
     for (const each of [faults, ...nodes.map((node) => node.faults)]) each.abandon();
     await testClock.rewind();
@@ -262,6 +263,17 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     if (this.#wasIsolatedSinceReset) await this.#renewSessions();
     await this.#complete();
     await Promise.all(nodes.map((node) => node.resetHttp()));
+    await consumers.reset(this.#link, {
+      wipe: () => this.#wipe(),
+      seed: async () => {
+        await this.#awaitMetadataSync();
+        await this.#applyInit(await this.#activeNode(START_TIMEOUT_MS));
+      },
+    });
+  }
+
+  async #wipe(): Promise<void> {
+    const { earlierTopics, topics, init } = this.#parts;
     const active = await this.#activeNode(START_TIMEOUT_MS);
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
     // different partition count.
@@ -274,7 +286,6 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     // Wait until all brokers have the new metadata. Otherwise a broker could still report the records of a deleted
     // topic, and the init state's records would not be written.
     await this.#awaitMetadataSync();
-    await this.#applyInit(active);
   }
 
   async #applyInit(node: ClusterNode): Promise<void> {
@@ -302,8 +313,9 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { nodes, faults } = this.#parts;
+    const { nodes, faults, consumers } = this.#parts;
     this.forgetContent();
+    consumers.close();
     for (const each of [faults, ...nodes.map((node) => node.faults)]) each.abandon();
     this.#link.cluster.close();
     await Promise.all(nodes.map((node) => node.kill()));

@@ -7,6 +7,7 @@ import { PacedClock } from '../../common/platform/paced-clock.ts';
 import { randomUuid, systemRandom } from '../../common/platform/random.ts';
 import { SimulatedNetwork } from '../../common/platform/simulation/simulated-network.ts';
 import type { InitState } from '../../services/init/init-state.ts';
+import { ConnectedConsumers } from '../connected-consumers.ts';
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
 import { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults/faults.ts';
@@ -65,6 +66,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     network: new ClusterNetwork(new SimulatedNetwork({ clock, random: systemRandom })),
     faults: new Faults({ clock: testClock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
     earlierTopics: new EarlierTopics(),
+    consumers: new ConnectedConsumers(clock, OWN_CLIENT_ID),
     clock,
     nodeClock,
     testClock,

@@ -174,7 +174,10 @@ class Broker:
         return "".join(self._process.log)
 
     def reset(self) -> None:
-        """Removes all data and faults, restarts and reconnects all brokers, and applies the `init` file again."""
+        """Removes all data and faults, restarts and reconnects all brokers, and applies the `init` file again.
+
+        Connected consumers first give up their partitions, at their next heartbeat, and then start from offset 0.
+        """
         self._call("POST", "reset")
         self._process.log.clear()
 
@@ -285,7 +288,10 @@ class Broker:
         return _offsets(self._call("GET", "groups", group, "offsets"))
 
     def wait_for_group(self, group: str, *, timeout: Duration | None = None) -> Offsets:
-        """Waits until a consumer group has consumed and committed everything, and returns its offsets."""
+        """Waits until a consumer group has committed everything, and returns its offsets.
+
+        With auto-commit, confluent-kafka and aiokafka may commit a record while its handler is still running.
+        """
         __tracebackhide__ = True
         return _offsets(self._wait("groups", group, timeout=timeout))
 

@@ -1,0 +1,370 @@
+/**
+ * Takes connected consumers through a reset (ADR 0145). A consumer keeps its position in memory, and learns that its
+ * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
+ */
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
+import { FETCH } from '../../protocol/schema/01-fetch.ts';
+import { METADATA } from '../../protocol/schema/03-metadata.ts';
+import { OFFSET_FETCH } from '../../protocol/schema/09-offset-fetch.ts';
+import { JOIN_GROUP } from '../../protocol/schema/11-join-group.ts';
+import { HEARTBEAT } from '../../protocol/schema/12-heartbeat.ts';
+import { LEAVE_GROUP } from '../../protocol/schema/13-leave-group.ts';
+import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
+import type { Decoded, Message } from '../../protocol/schema/table.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
+import type { RequestContext } from '../broker/handlers/request-context.ts';
+import { commitOffsets } from '../client/groups/committed-offsets.ts';
+import { waitAtMost } from '../common/async/sleep.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import type { EmbeddedLink } from './link.ts';
+import { topicsOf } from './request-topics.ts';
+import { Signal } from './signal.ts';
+
+/** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
+const HEARTBEAT_TIMEOUT_MS = 8_000;
+/** How long a consumer may take to react to an error. One that takes longer is not being polled. */
+const REACTION_TIMEOUT_MS = 2_000;
+/** A connection that has not fetched for this long is not consuming. Embedded brokers hold a fetch for 50 ms. */
+const FETCH_TIMEOUT_MS = 1_000;
+const KAFKAJS_FETCH_VERSION = 11;
+const GROUP_APIS = [OFFSET_FETCH, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP, CONSUMER_GROUP_HEARTBEAT];
+const CONSUMER_API_KEYS = new Set([FETCH, ...GROUP_APIS].map(([request]) => request.apiKey));
+
+/** All times are on the monotonic clock. */
+interface Connection {
+  readonly clientId: string;
+  /** The latest fetch offsets, by partition name. */
+  readonly positions: Map<string, TopicPartition & { readonly offset: number }>;
+  readonly unsubscribe: () => void;
+  seenAtMs: number;
+  fetchedAtMs: number;
+}
+
+/** The members of a group that share a client ID. A member may use several connections, as in franz-go. */
+interface Members {
+  readonly clientId: string;
+  readonly groupId: string;
+  /** The topics whose committed offsets the members have fetched, which they do for each assignment. */
+  readonly topics: Set<string>;
+  /** When each member's next request is due. The key is empty for a member that has no ID yet. */
+  readonly dueAtMs: Map<string, number>;
+  /** How many members the current reset has removed, and how many have asked to join since. */
+  evicted: number;
+  joining: number;
+  evictedAtMs: number;
+}
+
+interface RunningReset {
+  readonly startedAtMs: number;
+  readonly done: Signal;
+  /** Raised once the topics exist again. Undefined before the data is removed. */
+  recreated?: Signal;
+  readonly interrupted: Set<Connection>;
+  /** The partitions that consumers without a group have yet to fetch from the start, as `rewindKey`s. */
+  readonly rewinding: Set<string>;
+}
+
+export interface ResetSteps {
+  /** Removes all data, and creates the declared topics. */
+  wipe(): Promise<void>;
+  /** Writes the declared records. */
+  seed(): Promise<void>;
+}
+
+export class ConnectedConsumers {
+  readonly #clock: Clock;
+  readonly #ownClientId: string;
+  readonly #connections = new Map<object, Connection>();
+  readonly #groups = new Map<string, Members>();
+  #reset: RunningReset | undefined;
+  #changed = new Signal();
+  #isClosed = false;
+
+  /**
+   * @param clock real time, since that is what clients run on
+   * @param ownClientId the ID of the built-in clients, which perform the reset
+   */
+  constructor(clock: Clock, ownClientId: string) {
+    this.#clock = clock;
+    this.#ownClientId = ownClientId;
+  }
+
+  /**
+   * Resets the broker once the consumers have given up their partitions, and so have finished their handlers. Those
+   * that ask to rejoin find their topics empty, and start at offset 0 whatever their `auto.offset.reset` is.
+   */
+  async reset(link: EmbeddedLink, { wipe, seed }: ResetSteps): Promise<void> {
+    const startedAtMs = this.#clock.monotonic();
+    const reset: RunningReset = { startedAtMs, done: new Signal(), interrupted: new Set(), rewinding: new Set() };
+    this.#reset = reset;
+    try {
+      await this.#waitUntil(() => this.#evictionDeadlineMs(reset));
+      const groups = this.#connectedGroups().filter(({ joining }) => joining > 0);
+      const standalone = this.#standaloneConnections().filter(({ fetchedAtMs }) => fetchedAtMs > startedAtMs);
+      const names = new Set(groups.flatMap(({ topics }) => [...topics]));
+      for (const { clientId, positions } of standalone) {
+        for (const position of positions.values()) {
+          names.add(position.topic);
+          if (position.offset > 0) reset.rewinding.add(rewindKey(clientId, position));
+        }
+      }
+      if (names.size === 0) await wipe();
+      else await wipeAndRecreate(link, reset, [...names], wipe);
+      // Without a group, only OFFSET_OUT_OF_RANGE moves a consumer, so the logs must stay empty until it has fetched.
+      const rewoundAtMs = this.#clock.monotonic() + REACTION_TIMEOUT_MS;
+      await this.#waitUntil(() => (reset.rewinding.size > 0 ? rewoundAtMs : 0));
+      await seed();
+      await Promise.all(groups.map((members) => commitStart(link, members)));
+    } finally {
+      this.#reset = undefined;
+      this.#forgetInactive(startedAtMs);
+      reset.recreated?.raise();
+      reset.done.raise();
+    }
+  }
+
+  /** Makes resets stop waiting for consumers. */
+  close(): void {
+    this.#isClosed = true;
+    this.#changed.raise();
+  }
+
+  /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
+  intercept(intercepted: Intercepted): Promise<void> | undefined {
+    const { handler, context, broker } = intercepted;
+    // In-process clients end with the reset, and brokers are not consumers.
+    if (context.clientPort === 0 || context.clientId === this.#ownClientId || isInterBroker(intercepted))
+      return undefined;
+    // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
+    const recreated = requestOf(METADATA, intercepted) && this.#reset?.recreated;
+    if (recreated !== undefined && this.#connectedClientIds().has(context.clientId)) return recreated.raised;
+    if (!CONSUMER_API_KEYS.has(handler.request.apiKey)) return undefined;
+    const connection = this.#connectionOf(context);
+    const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
+    if (this.#reset !== undefined) this.#changed.raise();
+
+    const fetch = requestOf(FETCH, intercepted);
+    if (fetch !== undefined) {
+      this.#onFetch(connection, fetch, nameOf);
+      if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
+      return undefined;
+    }
+    const offsetFetch = requestOf(OFFSET_FETCH, intercepted);
+    if (offsetFetch === undefined) return this.#onMemberRequest(intercepted);
+    const members = this.#groups.get(groupKey(context.clientId, offsetFetch.groups[0]?.groupId ?? offsetFetch.groupId));
+    for (const topic of topicsOf(handler.request, offsetFetch, nameOf)) members?.topics.add(topic);
+    return undefined;
+  }
+
+  #onFetch(
+    connection: Connection,
+    request: Decoded<(typeof FETCH)[0]>,
+    nameOf: (topicId: string) => string | undefined,
+  ): void {
+    const { clientId, positions } = connection;
+    connection.fetchedAtMs = connection.seenAtMs;
+    for (const { topic: name, topicId, partitions } of request.topics) {
+      const topic = name || nameOf(topicId);
+      if (topic === undefined) continue;
+      for (const { partition, fetchOffset: offset } of partitions) {
+        const position = { topic, partition, offset };
+        positions.set(partitionName(position), position);
+        if (offset === 0) this.#reset?.rewinding.delete(rewindKey(clientId, position));
+      }
+    }
+  }
+
+  /** Fails one fetch of a member. kafkajs then rejoins without waiting for its heartbeat, and other clients retry. */
+  #interrupt(connection: Connection): void {
+    const reset = this.#reset;
+    if (reset === undefined || reset.interrupted.has(connection)) return;
+    if (!this.#groupsOf(connection.clientId).some(({ dueAtMs }) => dueAtMs.size > 0)) return;
+    reset.interrupted.add(connection);
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the broker is being reset');
+  }
+
+  #onMemberRequest(intercepted: Intercepted): Promise<void> | undefined {
+    const { groupId, memberIds, step, timeoutMs } = memberRequestOf(intercepted);
+    const members = this.#membersOf(intercepted.context.clientId, groupId);
+    const reset = this.#reset;
+    const wasKnown = ['', ...memberIds].filter((id) => members.dueAtMs.delete(id)).length > 0;
+    if (step === 'leave') return undefined;
+    const track = (): void => void members.dueAtMs.set(memberIds[0]!, this.#clock.monotonic() + timeoutMs);
+    if (reset === undefined) return void track();
+    if (wasKnown) {
+      members.evicted++;
+      members.evictedAtMs = this.#clock.monotonic();
+    }
+    if (step === 'stay') throw new KafkaError('UNKNOWN_MEMBER_ID', 'the broker is being reset');
+    members.joining++;
+    return reset.done.raised.then(track);
+  }
+
+  #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
+    const ofGroups = this.#connectedGroups().flatMap(({ dueAtMs, evicted, joining, evictedAtMs }) => [
+      ...dueAtMs.values(),
+      joining < evicted ? evictedAtMs + REACTION_TIMEOUT_MS : 0,
+    ]);
+    // Wait for another fetch, because the broker may not have noticed yet that a consumer has just closed.
+    const ofOthers = this.#standaloneConnections().map(({ fetchedAtMs }) =>
+      fetchedAtMs > startedAtMs ? 0 : fetchedAtMs + FETCH_TIMEOUT_MS,
+    );
+    return [...ofGroups, ...ofOthers].reduce((latest, each) => Math.max(latest, each), 0);
+  }
+
+  /** Waits until a deadline that changes with each request. Returns without yielding if it has passed. */
+  async #waitUntil(deadlineMs: () => number): Promise<void> {
+    while (!this.#isClosed) {
+      const leftMs = deadlineMs() - this.#clock.monotonic();
+      if (leftMs <= 0) return;
+      this.#changed = new Signal();
+      await waitAtMost(this.#clock, Math.ceil(leftMs), this.#changed.raised);
+    }
+  }
+
+  #connectedClientIds(): Set<string> {
+    return new Set(Array.from(this.#connections.values(), ({ clientId }) => clientId));
+  }
+
+  #connectedGroups(): Members[] {
+    const clientIds = this.#connectedClientIds();
+    return [...this.#groups.values()].filter(({ clientId }) => clientIds.has(clientId));
+  }
+
+  /** The connections that fetch a topic without being in a group for it. */
+  #standaloneConnections(): Connection[] {
+    return [...this.#connections.values()].filter(({ clientId, positions }) => {
+      const groups = this.#groupsOf(clientId);
+      return [...positions.values()].some(({ topic }) => !groups.some(({ topics }) => topics.has(topic)));
+    });
+  }
+
+  #groupsOf(clientId: string): Members[] {
+    return [...this.#groups.values()].filter((members) => members.clientId === clientId);
+  }
+
+  #membersOf(clientId: string, groupId: string): Members {
+    const key = groupKey(clientId, groupId);
+    let members = this.#groups.get(key);
+    if (members === undefined) {
+      members = { clientId, groupId, topics: new Set(), dueAtMs: new Map(), evicted: 0, joining: 0, evictedAtMs: 0 };
+      this.#groups.set(key, members);
+    }
+    return members;
+  }
+
+  #connectionOf(context: RequestContext): Connection {
+    const { session, clientId } = context;
+    let connection = this.#connections.get(session);
+    if (connection === undefined) {
+      const unsubscribe = context.onDisconnect(() => {
+        this.#connections.delete(session);
+        this.#changed.raise();
+      });
+      connection = { clientId, positions: new Map(), unsubscribe, seenAtMs: 0, fetchedAtMs: 0 };
+      this.#connections.set(session, connection);
+    }
+    connection.seenAtMs = this.#clock.monotonic();
+    return connection;
+  }
+
+  /** Forgets the consumers that did not come back, so that they delay only one reset. */
+  #forgetInactive(sinceMs: number): void {
+    for (const [key, members] of this.#groups) {
+      if (members.joining === 0) this.#groups.delete(key);
+      members.dueAtMs.clear();
+      members.evicted = 0;
+      members.joining = 0;
+    }
+    const standalone = new Set(this.#standaloneConnections().filter(({ fetchedAtMs }) => fetchedAtMs > sinceMs));
+    for (const [session, connection] of this.#connections) {
+      if (!standalone.has(connection)) connection.positions.clear();
+      if (connection.seenAtMs >= sinceMs) continue;
+      connection.unsubscribe();
+      this.#connections.delete(session);
+    }
+  }
+}
+
+/**
+ * Recreates the consumed topics that are not declared, with the same partition counts. librdkafka would otherwise take
+ * minutes to notice that a test has created one.
+ */
+async function wipeAndRecreate(
+  link: EmbeddedLink,
+  reset: RunningReset,
+  names: readonly string[],
+  wipe: ResetSteps['wipe'],
+): Promise<void> {
+  const topics = await existingTopics(link, names);
+  reset.recreated = new Signal();
+  await wipe();
+  // Creation fails for a declared topic, which exists already.
+  if (topics.length > 0) await link.createTopics(topics);
+  reset.recreated.raise();
+}
+
+async function commitStart(link: EmbeddedLink, { groupId, topics }: Members): Promise<void> {
+  const offsets = (await existingTopics(link, [...topics])).flatMap(({ name: topic, numPartitions }) =>
+    Array.from({ length: numPartitions }, (_, partition) => ({ topic, partition, offset: 0 })),
+  );
+  try {
+    await commitOffsets(link.cluster, groupId, offsets);
+  } catch (failure) {
+    // If ACLs deny the built-in client, the consumer's `auto.offset.reset` applies.
+    if (!(failure instanceof KafkaError && failure.error.endsWith('_AUTHORIZATION_FAILED'))) throw failure;
+  }
+}
+
+async function existingTopics(link: EmbeddedLink, names: readonly string[]) {
+  if (names.length === 0) return [];
+  const systemTopics = new SystemTopics(SCHEMAS_TOPIC);
+  const { topics } = await link.metadata(names, { allowAutoTopicCreation: false });
+  return topics
+    .filter(({ errorCode, name }) => errorCode === ErrorCode.NONE && !systemTopics.has(name!))
+    .map(({ name, partitions }) => ({ name: name!, numPartitions: partitions.length }));
+}
+
+interface MemberRequest {
+  readonly groupId: string;
+  readonly memberIds: readonly string[];
+  readonly step: 'join' | 'stay' | 'leave';
+  /** How soon the member's next request is due. */
+  readonly timeoutMs: number;
+}
+
+function memberRequestOf(intercepted: Intercepted): MemberRequest {
+  // The cast is safe because every request of a member has these fields.
+  const { groupId, memberId } = intercepted.request as Decoded<(typeof HEARTBEAT)[0]>;
+  const common = { groupId, memberIds: [memberId], timeoutMs: HEARTBEAT_TIMEOUT_MS };
+  if (requestOf(JOIN_GROUP, intercepted)) return { ...common, step: 'join', timeoutMs: REACTION_TIMEOUT_MS };
+  const leaving = requestOf(LEAVE_GROUP, intercepted)?.members.map((each) => each.memberId);
+  if (leaving !== undefined) return { ...common, step: 'leave', memberIds: [memberId, ...leaving] };
+  // With KIP-848, epoch 0 joins the group, and a negative epoch leaves it.
+  const epoch = requestOf(CONSUMER_GROUP_HEARTBEAT, intercepted)?.memberEpoch ?? 1;
+  return { ...common, step: epoch > 0 ? 'stay' : epoch === 0 ? 'join' : 'leave' };
+}
+
+function isInterBroker(intercepted: Intercepted): boolean {
+  const fetch = requestOf(FETCH, intercepted);
+  return fetch !== undefined && Math.max(fetch.replicaId, fetch.replicaState.replicaId) >= 0;
+}
+
+/** Returns the request if it belongs to the given API. */
+function requestOf<Request extends Message>(
+  [{ apiKey }]: readonly [Request, Message],
+  { handler, request }: Intercepted,
+): Decoded<Request> | undefined {
+  return handler.request.apiKey === apiKey ? (request as Decoded<Request>) : undefined;
+}
+
+function groupKey(clientId: string, groupId: string): string {
+  return JSON.stringify([clientId, groupId]);
+}
+
+function rewindKey(clientId: string, partition: TopicPartition): string {
+  return `${partitionName(partition)} ${clientId}`;
+}
