@@ -1,6 +1,6 @@
 /**
- * `npm run test:compat -- jvm`: runs the JUnit tests of `integrations/jvm` without Spring on the classpath, and checks
- * how the executable is found. A script that runs the built CLI stands in for the single executable.
+ * `npm run test:compat -- jvm`: runs the JUnit tests of `integrations/jvm` with and without Spring on the classpath, and
+ * checks how the executable is found. A script that runs the built CLI stands in for the single executable.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ once('java-junit', [join(project, 'pom.xml'), ...sources], classes, () => {
   rmSync(classes, { recursive: true, force: true });
   const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', jars, '-d', classes];
   run('javac', [...options, ...sources.filter((path) => path.endsWith('.java'))]);
-  cpSync(join(project, 'src', 'test', 'resources'), classes, { recursive: true });
+  for (const set of ['main', 'test']) cpSync(join(project, 'src', set, 'resources'), classes, { recursive: true });
 });
 
 const name = fileNameOf(ownTarget());
@@ -102,6 +102,13 @@ await scenario('the JUnit tests find the executable through a system property', 
   assert.equal(code, 0);
   assert.match(log, /ok noOrderIsLostWhenTheLeaderDies/);
   assert.doesNotMatch(log, /^not ok /m, 'a JUnit test failed');
+});
+
+await scenario('tests that were written for @EmbeddedKafka pass', async () => {
+  const { code, log } = await java([jars], [`-Dsamsa.executable=${join(home, name)}`, 'RunTests', 'spring']).exited;
+  assert.equal(code, 0);
+  assert.doesNotMatch(log, /^not ok /m);
+  assert.equal(log.match(/^ok /gm).length, 8, log);
 });
 
 await scenario(

@@ -120,10 +120,9 @@ for (const victim of ['the Surefire fork', 'Maven']) {
   });
 }
 
-await chosen('comparison: the recipe with @EmbeddedKafka', () => {
-  const [directory, tests] = copyRecipe('embedded-kafka', (pom) =>
-    pom.replace(/<dependency>\s*<groupId>dev\.samsa<.*?<\/dependency>/s, ''),
-  );
+const withoutJar = (pom) => pom.replace(/<dependency>\s*<groupId>dev\.samsa<.*?<\/dependency>/s, '');
+
+function switchToEmbeddedKafka(tests) {
   for (const name of readdirSync(tests)) {
     edit(join(tests, name), (source) =>
       source
@@ -131,6 +130,25 @@ await chosen('comparison: the recipe with @EmbeddedKafka', () => {
         .replace('@SamsaTest', '@EmbeddedKafka'),
     );
   }
+}
+
+for (const annotation of ['@EmbeddedKafka', '@SamsaTest']) {
+  await chosen(`replacement: the same tests pass with ${annotation}`, () => {
+    const isOriginal = annotation === '@EmbeddedKafka';
+    const [directory, tests] = copyRecipe(`replacement-${annotation.slice(1)}`, isOriginal ? withoutJar : withJar);
+    const source = join(root, 'integrations', 'jvm', 'src', 'test');
+    rmSync(tests, { recursive: true });
+    cpSync(join(source, 'java', 'spring'), tests, { recursive: true });
+    const properties = join('resources', 'placeholders.properties');
+    cpSync(join(source, properties), join(directory, 'src', 'test', properties));
+    if (isOriginal) switchToEmbeddedKafka(tests);
+    return passes(directory, 7);
+  });
+}
+
+await chosen('comparison: the recipe with @EmbeddedKafka', () => {
+  const [directory, tests] = copyRecipe('embedded-kafka', withoutJar);
+  switchToEmbeddedKafka(tests);
   return passes(directory, 3);
 });
 

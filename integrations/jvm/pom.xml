@@ -97,6 +97,13 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.1</version>
+        <!-- spring-kafka-test changes the defaults. The jvm suite runs the spring package separately, with it. -->
+        <configuration>
+          <excludes>
+            <exclude>spring/**</exclude>
+          </excludes>
+          <classpathDependencyExcludes>org.springframework.kafka:spring-kafka-test</classpathDependencyExcludes>
+        </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>

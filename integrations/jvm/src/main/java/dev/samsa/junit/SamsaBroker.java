@@ -80,6 +80,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /**
    * Removes all topics, groups and faults, restarts killed brokers, and restores the declared topics and initial state.
+   * Connected consumers first give up their partitions, at their next heartbeat, and then start from offset 0.
    * In a Spring test, listener containers are stopped meanwhile, and {@code NewTopic} beans are created again.
    */
   public void reset() {
@@ -202,7 +203,10 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     return process.get("/groups/" + encode(group) + "/offsets").list("offsets", Offset::of);
   }
 
-  /** Waits until a group has consumed and committed everything, and returns its offsets. */
+  /**
+   * Waits until a group has committed everything, and returns its offsets. An application that hands records to other
+   * threads may commit them before they are processed.
+   */
   public List<Offset> waitForConsumerGroup(String group) {
     return process.await("/groups/" + encode(group) + "/wait", waitTimeout).list("offsets", Offset::of);
   }
@@ -348,6 +352,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     private int partitions = -1;
     private String init = "";
     private String propertiesLocation = "";
+    private boolean isLikeEmbeddedKafka;
 
     private Builder() {}
 
@@ -410,6 +415,12 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       return (SamsaCluster) launch(brokers);
     }
 
+    /** Applies the defaults of Spring's {@code @EmbeddedKafka}. */
+    Builder likeEmbeddedKafka() {
+      isLikeEmbeddedKafka = true;
+      return partitions(2);
+    }
+
     /** Starts the broker or cluster that an annotation describes. {@code resolve} replaces placeholders. */
     SamsaBroker start(SamsaTest annotation, UnaryOperator<String> resolve) {
       if (annotation.partitions() != 0) partitions(annotation.partitions());
@@ -425,8 +436,35 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       // Kafka has ignored this key since 3.0, but it is common in @EmbeddedKafka annotations.
       properties.remove("port");
       properties.forEach((key, value) -> config((String) key, value));
-      configFile(resolve.apply(annotation.brokerPropertiesLocation())).init(resolve.apply(annotation.init()));
+      var location = resolve.apply(annotation.brokerPropertiesLocation());
+      if (!location.isBlank()) configFile(resolveFile(location, resolve, properties));
+      // Tests assign replicas to broker 0.
+      if (isLikeEmbeddedKafka && annotation.brokers() == 0 && !properties.containsKey("broker.id")) {
+        flags.add("--default=node.id=0");
+      }
+      init(resolve.apply(annotation.init()));
       return annotation.brokers() == 0 ? start() : startCluster(annotation.brokers());
+    }
+
+    /** Adds a file's configs to {@code all}. Returns the file's path, or that of a copy if it has placeholders. */
+    private String resolveFile(String location, UnaryOperator<String> resolve, Properties all) {
+      var file = Path.of(fileOf(location));
+      try (var in = Files.newInputStream(file)) {
+        var original = new Properties();
+        original.load(in);
+        var resolved = new Properties();
+        original.forEach((key, value) -> resolved.put(key, resolve.apply((String) value)));
+        resolved.forEach(all::putIfAbsent);
+        if (resolved.equals(original)) return file.toString();
+        var copy = Files.createTempFile("samsa-", ".properties");
+        copy.toFile().deleteOnExit();
+        try (var out = Files.newOutputStream(copy)) {
+          resolved.store(out, null);
+        }
+        return copy.toString();
+      } catch (IOException e) {
+        throw new SamsaException("cannot read " + location, e);
+      }
     }
 
     private SamsaBroker launch(int brokers) {

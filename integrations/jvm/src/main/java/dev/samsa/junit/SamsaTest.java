@@ -16,6 +16,11 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * and its address is in {@code spring.kafka.bootstrap-servers} and {@code spring.embedded.kafka.brokers}. The string
  * attributes of this annotation can contain <code>${placeholders}</code> there.
  *
+ * <p>In a Spring test, and in any test that has spring-kafka-test on its classpath, the defaults are those of
+ * {@code @EmbeddedKafka}: two partitions, no resets, and node ID 0 for a single broker. Without an application context,
+ * an {@code EmbeddedKafkaBroker} parameter, {@code EmbeddedKafkaCondition.getBroker()} and the system properties work
+ * as they do with {@code @EmbeddedKafka}.
+ *
  * <p>After each test, faults are removed, and killed or isolated brokers are brought back. With parallel execution,
  * tests that share a broker run one at a time.
  */
@@ -32,8 +37,8 @@ public @interface SamsaTest {
   String[] topics() default {};
 
   /**
-   * The partition count of {@link #topics()} and of automatically created topics. The default is 1, or 2 in a Spring
-   * test, as with {@code @EmbeddedKafka}.
+   * The partition count of {@link #topics()} and of automatically created topics. The default is 1, or 2 with the
+   * defaults of {@code @EmbeddedKafka}.
    */
   int partitions() default 0;
 
@@ -46,7 +51,7 @@ public @interface SamsaTest {
   /** A file or classpath resource that declares the initial state. See {@link SamsaBroker.Builder#init(String)}. */
   String init() default "";
 
-  /** In a Spring test, the property that receives the bootstrap servers. */
+  /** The Spring property that receives the bootstrap servers. */
   String bootstrapServersProperty() default "spring.kafka.bootstrap-servers";
 
   /** Whether each test starts with an empty broker. */
@@ -54,9 +59,9 @@ public @interface SamsaTest {
 
   /** When {@link SamsaBroker#reset()} is called automatically. */
   enum Reset {
-    /** {@link #EACH_TEST}, except in a Spring test, where it is {@link #NEVER}, as with {@code @EmbeddedKafka}. */
+    /** {@link #EACH_TEST}, or {@link #NEVER} with the defaults of {@code @EmbeddedKafka}. */
     DEFAULT,
-    /** Before each test and its {@code @BeforeEach} methods. */
+    /** Before each test and its {@code @BeforeEach} methods. This also removes what {@code @BeforeAll} created. */
     EACH_TEST,
     /** Tests see the records and groups of earlier tests. */
     NEVER

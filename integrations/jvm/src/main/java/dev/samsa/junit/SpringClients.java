@@ -12,8 +12,8 @@ import org.springframework.kafka.core.ProducerFactory;
 import org.springframework.kafka.listener.MessageListenerContainer;
 
 /**
- * Restarts an application's Kafka clients around a reset. A running consumer would keep its old position until its next
- * heartbeat, and a producer its old sequence numbers.
+ * Restarts an application's Kafka clients around a reset. The reset would otherwise wait for each consumer's next
+ * heartbeat, and a producer would keep its old sequence numbers.
  */
 final class SpringClients {
   private SpringClients() {}

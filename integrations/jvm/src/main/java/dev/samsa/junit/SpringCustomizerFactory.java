@@ -10,12 +10,10 @@ import org.springframework.test.context.ContextCustomizer;
 import org.springframework.test.context.ContextCustomizerFactory;
 import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContextAnnotationUtils;
-import org.springframework.util.ClassUtils;
 
 /** Gives each application context of a {@link SamsaTest} its own broker. Registered in {@code spring.factories}. */
 final class SpringCustomizerFactory implements ContextCustomizerFactory {
   static final String BEAN_NAME = "samsa";
-  private static final int EMBEDDED_KAFKA_PARTITIONS = 2;
 
   static SamsaTest annotationOf(Class<?> testClass) {
     return TestContextAnnotationUtils.findMergedAnnotation(testClass, SamsaTest.class);
@@ -43,23 +41,21 @@ final class SpringCustomizerFactory implements ContextCustomizerFactory {
       properties.put("samsa.schema-registry-url", broker.schemaRegistryUrl());
       // Unlike system properties, these cannot leak into other cached contexts.
       context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN_NAME, properties));
-      if (isPresent("org.springframework.kafka.core.KafkaAdmin")) SpringClients.restartOnReset(broker, context);
+      if (SamsaExtension.isPresent("org.springframework.kafka.core.KafkaAdmin")) {
+        SpringClients.restartOnReset(broker, context);
+      }
     }
 
     private SamsaBroker start(ConfigurableApplicationContext context) {
       var broker = SamsaBroker.builder()
-          .partitions(EMBEDDED_KAFKA_PARTITIONS)
-          .start(annotation, context.getEnvironment()::resolveRequiredPlaceholders);
+          .likeEmbeddedKafka()
+          .start(annotation, context.getEnvironment()::resolvePlaceholders);
       var beans = (DefaultSingletonBeanRegistry) context.getBeanFactory();
       beans.registerSingleton(BEAN_NAME, broker);
       // Beans are destroyed in reverse order, so the broker outlives all of the application's clients.
       beans.registerDisposableBean(BEAN_NAME, broker::close);
-      if (isPresent("org.springframework.kafka.test.EmbeddedKafkaBroker")) SpringEmbeddedKafka.register(broker, beans);
+      if (SamsaExtension.HAS_EMBEDDED_KAFKA) SpringEmbeddedKafka.register(broker, beans);
       return broker;
-    }
-
-    private static boolean isPresent(String className) {
-      return ClassUtils.isPresent(className, Customizer.class.getClassLoader());
     }
   }
 }
