@@ -326,6 +326,11 @@ export const suites = {
     programs: ['python/python.mjs'],
     isAlone: true,
   },
+  'recipe-go': {
+    does: 'the Go recipe of docs/recipes, which needs no Docker',
+    tier: 'nightly',
+    programs: ['recipes/go.mjs'],
+  },
   recipes: {
     does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- PREFIX` selects recipes',
     tier: 'nightly',
