@@ -183,7 +183,7 @@ export class ConnectedConsumers {
     if (reset === undefined || reset.interrupted.has(connection)) return;
     if (!this.#groupsOf(connection.clientId).some(({ dueAtMs }) => dueAtMs.size > 0)) return;
     reset.interrupted.add(connection);
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the broker is being reset');
+    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
   }
 
   #onMemberRequest(intercepted: Intercepted): Promise<void> | undefined {

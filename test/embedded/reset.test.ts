@@ -192,6 +192,22 @@ describe('reset with connected consumers', () => {
     ]);
   });
 
+  test('fails one fetch of a member in each partition, which makes kafkajs rejoin before its heartbeat', async () => {
+    const broker = await started();
+    await broker.createTopic('orders');
+    await broker.committedOffsets(groupId);
+    const { client } = await member(broker.bootstrapServers);
+    const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1024 }] }];
+    const partitionError = async () =>
+      (await client.request(api.fetch, 11, { topics })).responses[0]?.partitions[0]?.errorCode;
+
+    const reset = broker.reset();
+    // 6 is NOT_LEADER_OR_FOLLOWER.
+    await expect.poll(partitionError).toBe(6);
+    expect(await partitionError()).toBe(0);
+    await Promise.all([client.close(), reset]);
+  });
+
   test('leaves nothing behind for a member that disconnects instead of rejoining', async () => {
     const broker = await started();
     await broker.createTopic('orders');

@@ -93,8 +93,19 @@ export const fetch = handler({
     return reads.then(response);
   },
 
-  failed(_request, error) {
-    return { errorCode: error.errorCode };
+  failed({ topics }, { errorCode }, { apiVersion }) {
+    if (apiVersion >= FIRST_TOPIC_ID_VERSION) return { errorCode };
+    // As in Kafka, older versions repeat the error in each partition. kafkajs ignores the top-level error code.
+    const responses = topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition }) => ({
+        partitionIndex: partition,
+        errorCode,
+        highWatermark: -1,
+        records: EMPTY,
+      })),
+    }));
+    return { errorCode, responses };
   },
 });
 
