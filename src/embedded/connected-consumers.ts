@@ -11,16 +11,15 @@ import { HEARTBEAT } from '../../protocol/schema/12-heartbeat.ts';
 import { LEAVE_GROUP } from '../../protocol/schema/13-leave-group.ts';
 import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
-import type { Decoded, Message } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
+import type { PartitionSummary } from '../broker/dispatch/request-summary.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { EmbeddedLink } from './link.ts';
-import { topicsOf } from './request-topics.ts';
 import { Signal } from './signal.ts';
 
 /** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
@@ -37,7 +36,7 @@ const CONSUMER_API_KEYS = new Set([FETCH, ...GROUP_APIS].map(([request]) => requ
 interface Connection {
   readonly clientId: string;
   /** The latest fetch offsets, by partition name. */
-  readonly positions: Map<string, TopicPartition & { readonly offset: number }>;
+  readonly positions: Map<string, PartitionSummary>;
   readonly unsubscribe: () => void;
   seenAtMs: number;
   fetchedAtMs: number;
@@ -108,7 +107,7 @@ export class ConnectedConsumers {
       for (const { clientId, positions } of standalone) {
         for (const position of positions.values()) {
           names.add(position.topic);
-          if (position.offset > 0) reset.rewinding.add(rewindKey(clientId, position));
+          if (position.offset !== 0) reset.rewinding.add(rewindKey(clientId, position));
         }
       }
       if (names.size === 0) await wipe();
@@ -133,47 +132,30 @@ export class ConnectedConsumers {
   }
 
   /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
-  intercept(intercepted: Intercepted): Promise<void> | undefined {
-    const { handler, context, broker } = intercepted;
+  intercept({ handler, context, observed }: Intercepted): Promise<void> | undefined {
     // In-process clients end with the reset, and brokers are not consumers.
-    if (context.clientPort === 0 || context.clientId === this.#ownClientId || isInterBroker(intercepted))
-      return undefined;
+    if (context.clientPort === 0 || context.clientId === this.#ownClientId || isReplication(observed)) return undefined;
     // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
-    const recreated = requestOf(METADATA, intercepted) && this.#reset?.recreated;
+    const recreated = observed.is(METADATA) ? this.#reset?.recreated : undefined;
     if (recreated !== undefined && this.#connectedClientIds().has(context.clientId)) return recreated.raised;
     if (!CONSUMER_API_KEYS.has(handler.request.apiKey)) return undefined;
     const connection = this.#connectionOf(context);
-    const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
     if (this.#reset !== undefined) this.#changed.raise();
-
-    const fetch = requestOf(FETCH, intercepted);
-    if (fetch !== undefined) {
-      this.#onFetch(connection, fetch, nameOf);
+    if (observed.is(FETCH)) {
+      this.#onFetch(connection, observed.summary().partitions);
       if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
-      return undefined;
-    }
-    const offsetFetch = requestOf(OFFSET_FETCH, intercepted);
-    if (offsetFetch === undefined) return this.#onMemberRequest(intercepted);
-    const members = this.#groups.get(groupKey(context.clientId, offsetFetch.groups[0]?.groupId ?? offsetFetch.groupId));
-    for (const topic of topicsOf(handler.request, offsetFetch, nameOf)) members?.topics.add(topic);
+    } else if (observed.is(OFFSET_FETCH)) {
+      const { groupId, topics } = observed.summary();
+      for (const topic of topics) this.#groups.get(groupKey(context.clientId, groupId ?? ''))?.topics.add(topic);
+    } else return this.#onMemberRequest(context.clientId, memberRequestOf(observed));
     return undefined;
   }
 
-  #onFetch(
-    connection: Connection,
-    request: Decoded<(typeof FETCH)[0]>,
-    nameOf: (topicId: string) => string | undefined,
-  ): void {
-    const { clientId, positions } = connection;
+  #onFetch(connection: Connection, partitions: readonly PartitionSummary[]): void {
     connection.fetchedAtMs = connection.seenAtMs;
-    for (const { topic: name, topicId, partitions } of request.topics) {
-      const topic = name || nameOf(topicId);
-      if (topic === undefined) continue;
-      for (const { partition, fetchOffset: offset } of partitions) {
-        const position = { topic, partition, offset };
-        positions.set(partitionName(position), position);
-        if (offset === 0) this.#reset?.rewinding.delete(rewindKey(clientId, position));
-      }
+    for (const position of partitions) {
+      connection.positions.set(partitionName(position), position);
+      if (position.offset === 0) this.#reset?.rewinding.delete(rewindKey(connection.clientId, position));
     }
   }
 
@@ -186,9 +168,9 @@ export class ConnectedConsumers {
     throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
   }
 
-  #onMemberRequest(intercepted: Intercepted): Promise<void> | undefined {
-    const { groupId, memberIds, step, timeoutMs } = memberRequestOf(intercepted);
-    const members = this.#membersOf(intercepted.context.clientId, groupId);
+  #onMemberRequest(clientId: string, request: MemberRequest): Promise<void> | undefined {
+    const { groupId, memberIds, step, timeoutMs } = request;
+    const members = this.#membersOf(clientId, groupId);
     const reset = this.#reset;
     const wasKnown = ['', ...memberIds].filter((id) => members.dueAtMs.delete(id)).length > 0;
     if (step === 'leave') return undefined;
@@ -336,29 +318,21 @@ interface MemberRequest {
   readonly timeoutMs: number;
 }
 
-function memberRequestOf(intercepted: Intercepted): MemberRequest {
-  // The cast is safe because every request of a member has these fields.
-  const { groupId, memberId } = intercepted.request as Decoded<(typeof HEARTBEAT)[0]>;
-  const common = { groupId, memberIds: [memberId], timeoutMs: HEARTBEAT_TIMEOUT_MS };
-  if (requestOf(JOIN_GROUP, intercepted)) return { ...common, step: 'join', timeoutMs: REACTION_TIMEOUT_MS };
-  const leaving = requestOf(LEAVE_GROUP, intercepted)?.members.map((each) => each.memberId);
-  if (leaving !== undefined) return { ...common, step: 'leave', memberIds: [memberId, ...leaving] };
+function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
+  const { groupId, memberId } = observed.summary();
+  const common = { groupId: groupId ?? '', memberIds: [memberId ?? ''], timeoutMs: HEARTBEAT_TIMEOUT_MS };
+  if (observed.is(JOIN_GROUP)) return { ...common, step: 'join', timeoutMs: REACTION_TIMEOUT_MS };
+  if (observed.is(LEAVE_GROUP)) {
+    const { request } = observed;
+    return { ...common, step: 'leave', memberIds: [request, ...request.members].map((each) => each.memberId) };
+  }
   // With KIP-848, epoch 0 joins the group, and a negative epoch leaves it.
-  const epoch = requestOf(CONSUMER_GROUP_HEARTBEAT, intercepted)?.memberEpoch ?? 1;
+  const epoch = observed.is(CONSUMER_GROUP_HEARTBEAT) ? observed.request.memberEpoch : 1;
   return { ...common, step: epoch > 0 ? 'stay' : epoch === 0 ? 'join' : 'leave' };
 }
 
-function isInterBroker(intercepted: Intercepted): boolean {
-  const fetch = requestOf(FETCH, intercepted);
-  return fetch !== undefined && Math.max(fetch.replicaId, fetch.replicaState.replicaId) >= 0;
-}
-
-/** Returns the request if it belongs to the given API. */
-function requestOf<Request extends Message>(
-  [{ apiKey }]: readonly [Request, Message],
-  { handler, request }: Intercepted,
-): Decoded<Request> | undefined {
-  return handler.request.apiKey === apiKey ? (request as Decoded<Request>) : undefined;
+function isReplication(observed: Intercepted['observed']): boolean {
+  return observed.is(FETCH) && Math.max(observed.request.replicaId, observed.request.replicaState.replicaId) >= 0;
 }
 
 function groupKey(clientId: string, groupId: string): string {
