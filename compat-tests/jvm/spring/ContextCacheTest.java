@@ -26,7 +26,7 @@ class ContextCacheTest {
     void leavesARecordAndAFault(SamsaBroker samsa) {
       first = samsa;
       samsa.produce("orders", "tea");
-      samsa.inject(Fault.error("POLICY_VIOLATION").api("Produce").clientId("samsa-embedded"));
+      samsa.inject(Fault.error("POLICY_VIOLATION").api("Produce").clientId("samsa-embedded").optional());
       assertNull(System.getProperty("spring.kafka.bootstrap-servers"));
     }
   }

@@ -25,7 +25,7 @@ class ResetTest {
   @AfterEach
   void topicBeansExistAndFaultsDoNotOutliveTheTest(SamsaBroker samsa) {
     assertEquals(5, samsa.describeTopic("invoices").partitions().size());
-    samsa.inject(Fault.blackHole());
+    samsa.inject(Fault.blackHole().optional());
   }
 
   @TestConfiguration

@@ -132,7 +132,57 @@ def test_a_barrier_holds_the_response_to_another_thread(samsa):
     "effect", [{"delay": 0.5}, {"disconnect": True}, {"black_hole": True}, {"refuse_writes": "EIO"}]
 )
 def test_all_effects_are_accepted(samsa, effect):
-    assert samsa.faults.inject(topic="orders", **effect).fired == 0
+    assert samsa.faults.inject(topic="orders", optional=True, **effect).fired == 0
+
+
+def test_a_fault_selects_by_partition_and_position(samsa):
+    samsa.create_topic("orders", 2)
+    samsa.faults.inject(api="Produce", client_id=OWN, topic="orders", partition=1, nth=2, error="POLICY_VIOLATION")
+    for partition in (1, 0, 0):
+        samsa.produce("orders", "tea", partition=partition)
+    with pytest.raises(SamsaError, match="POLICY_VIOLATION"):
+        samsa.produce("orders", "tea", partition=1)
+    samsa.produce("orders", "tea", partition=1)
+
+
+def test_a_fault_that_never_fired_is_reported_once_and_the_reset_happens(samsa):
+    selectors = {"group": "g", "transactional_id": "t", "probability": 0.5, "seed": 7}
+    samsa.faults.inject(api="Produce", client_id="biling", disconnect=True, **selectors)
+    samsa.faults.inject(api="Fetch", has_records=True, after=True, disconnect=True, optional=True)
+    samsa.produce("orders", "tea")
+    with pytest.raises(AssertionError, match=r"biling.*never fired") as raised:
+        samsa.reset()
+    assert "Fetch" not in str(raised.value)
+    assert samsa.topics() == []
+
+
+def test_a_callback_runs_while_its_request_is_held_and_its_failure_is_reported(samsa):
+    events = []
+
+    def callback():
+        events.append(f"held {fault.fired}")
+        assert len(events) == 1, "the second call"
+
+    fault = samsa.faults.inject(api="Produce", client_id=OWN, callback=callback)
+    for order in ("tea", "milk"):
+        samsa.produce("orders", order)
+        events.append(order)
+    assert events == ["held 1", "tea", "held 2", "milk"]
+    with pytest.raises(AssertionError, match="the second call"):
+        samsa.faults.verify()
+
+
+def test_scenarios_act_on_groups_and_producers(samsa):
+    samsa.produce_many("orders", ["tea", "milk"])
+    with samsa.transaction() as transaction:
+        transaction.commit_offset("billing", "orders", 0, 2)
+    samsa.redeliver("billing", "orders", 0, 1)
+    assert samsa.committed_offsets("billing") == {("orders", 0): 1}
+    samsa.expire_members("billing")
+    with pytest.raises(SamsaTimeoutError, match="still Empty"):
+        samsa.rebalance("billing", timeout=0)
+    with pytest.raises(SamsaError, match="no producer has the transactional ID payments"):
+        samsa.fence_producer("payments")
 
 
 def test_a_misspelled_fault_is_rejected(samsa):

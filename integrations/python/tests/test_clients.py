@@ -61,4 +61,4 @@ def test_a_record_is_produced_and_consumed(samsa, number, record_property):
     assert [record.value for record in samsa.records("orders")] == [value]
     assert samsa.wait_for_group("billing") == {("orders", 0): 1}
     # The next test fails unless this fault is removed.
-    samsa.faults.inject(api="Metadata", error="TOPIC_AUTHORIZATION_FAILED")
+    samsa.faults.inject(api="Metadata", error="TOPIC_AUTHORIZATION_FAILED", optional=True)

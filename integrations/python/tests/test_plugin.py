@@ -43,6 +43,28 @@ def test_a_failed_test_shows_the_broker_log(pytester):
     result.stdout.fnmatch_lines(["*Captured Samsa log*", "{*logged-topic*"])
 
 
+def test_a_fault_that_never_fired_fails_its_own_test_only(pytester):
+    pytester.makepyfile("""
+        import pytest
+
+        def test_typo(request):
+            request.getfixturevalue("samsa").faults.inject(api="Produce", client_id="biling", disconnect=True)
+
+        def test_optional(samsa):
+            samsa.faults.inject(api="Produce", disconnect=True, optional=True)
+
+        def test_skipped(samsa):
+            samsa.faults.inject(api="Produce", disconnect=True)
+            pytest.skip()
+
+        def test_next(samsa):
+            pass
+    """)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1, passed=2, skipped=1)
+    result.stdout.fnmatch_lines(["*biling*never fired*", "FAILED*test_typo*"])
+
+
 @pytest.mark.parametrize(
     ("option", "message"),
     [

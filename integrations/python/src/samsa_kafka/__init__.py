@@ -1,7 +1,7 @@
 """A Kafka broker for tests. Use the `samsa` fixture of pytest, or `start_broker` and `start_cluster`."""
 
 from ._broker import Broker, Clock, Cluster, Node, PartitionInfo, QueueCounts, Transaction, start_broker, start_cluster
-from ._errors import SamsaError, SamsaTimeoutError
+from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Fault, Faults
 from ._process import find_executable
 from ._records import NewRecord, Record, RecordMetadata
@@ -18,6 +18,7 @@ __all__ = [
     "QueueCounts",
     "Record",
     "RecordMetadata",
+    "SamsaAssertionError",
     "SamsaError",
     "SamsaTimeoutError",
     "Transaction",

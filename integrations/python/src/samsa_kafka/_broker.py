@@ -3,12 +3,12 @@
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, Literal, TypeVar
 
-from ._errors import SamsaError, SamsaTimeoutError
+from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Faults
 from ._process import Duration, Process, milliseconds
 from ._records import Data, Headers, NewRecord, Record, RecordMetadata, decode_metadata, decode_records, encode_record
@@ -177,13 +177,20 @@ class Broker:
         """Removes all data and faults, restarts and reconnects all brokers, and applies the `init` file again.
 
         Connected consumers first give up their partitions, at their next heartbeat, and then start from offset 0.
+        Afterwards, raises what `faults.verify()` would have raised.
         """
-        self._call("POST", "reset")
-        self._process.log.clear()
+        try:
+            self.faults.verify()
+        finally:
+            self._call("POST", "reset")
+            self._process.log.clear()
 
     def close(self) -> None:
-        """Shuts down gracefully, and removes all data. Idempotent."""
-        self._process.close()
+        """Shuts down gracefully, and removes all data. Idempotent. Afterwards, raises like `faults.verify()`."""
+        try:
+            self.faults.verify()
+        finally:
+            self._process.close()
 
     def create_topic(
         self,
@@ -301,6 +308,24 @@ class Broker:
         counts = self._wait("queues", queue, timeout=timeout)
         return QueueCounts(counts["waiting"], counts["active"], counts["delayed"], counts["dead"])
 
+    def redeliver(
+        self, group: str, topic: str | None = None, partition: int | None = None, offset: int | None = None
+    ) -> None:
+        """Rewinds a group, by default to the beginning of all its topics. Its members rejoin, and read from there."""
+        self._call("POST", "groups", group, "redeliver", topic=topic, partition=partition, offset=offset)
+
+    def rebalance(self, group: str, *, timeout: Duration | None = None) -> None:
+        """Waits until a group is stable, and then has another member join and leave it."""
+        self._call("POST", "groups", group, "rebalance", timeoutMs=self._process.timeout_ms(timeout))
+
+    def expire_members(self, group: str) -> None:
+        """Ends the sessions of a group's members, which lose their partitions and cannot commit."""
+        self._call("POST", "groups", group, "expire")
+
+    def fence_producer(self, transactional_id: str) -> None:
+        """Takes over a transactional ID, which aborts its open transaction and fences its producer."""
+        self._call("POST", "producers", transactional_id, "fence")
+
     def leader_of(self, topic: str, partition: int = 0, *, timeout: Duration | None = None) -> Node:
         """The partition leader. Waits for an election if there is no reachable leader."""
         path = ("topics", topic, "partitions", partition, "leader")
@@ -320,8 +345,10 @@ class Broker:
     def __enter__(self: _Self) -> _Self:
         return self
 
-    def __exit__(self, *exception: object) -> None:
-        self.close()
+    def __exit__(self, kind: object, *exception: object) -> None:
+        # If the block has raised, that is why its faults never fired.
+        with suppress(*([] if kind is None else [SamsaAssertionError])):
+            self.close()
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.bootstrap_servers}>"

@@ -9,5 +9,9 @@ class SamsaError(Exception):
         self.error = error
 
 
+class SamsaAssertionError(SamsaError, AssertionError):
+    """An injected fault never fired, or its callback raised an exception."""
+
+
 class SamsaTimeoutError(SamsaError, TimeoutError):
     """A wait timed out. The message says what was missing."""

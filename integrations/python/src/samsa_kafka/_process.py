@@ -51,6 +51,8 @@ class Process:
     def __init__(self, arguments: Sequence[str], timeout: Duration) -> None:
         self.timeout = timeout
         self.log: deque[str] = deque(maxlen=MAX_LOG_LINES)
+        self.callback_failures: list[BaseException] = []
+        """What the callbacks of faults have raised since the faults were last verified."""
         self._parent_pid = os.getpid()
         executable = find_executable()
         try:

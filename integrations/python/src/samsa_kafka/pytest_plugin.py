@@ -1,11 +1,15 @@
 """The pytest fixtures. Each process, including each xdist worker, starts its own brokers when a test needs them."""
 
 from collections.abc import Generator, Iterator
+from traceback import format_exception
 from typing import Any
 
 import pytest
 
 from ._broker import DEFAULT_TIMEOUT_S, Broker, Cluster, start_broker, start_cluster
+from ._errors import SamsaAssertionError
+
+_BROKERS = pytest.StashKey[set[Broker]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -16,16 +20,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 @pytest.fixture
-def samsa(samsa_session: Broker) -> Broker:
+def samsa(samsa_session: Broker, request: pytest.FixtureRequest) -> Broker:
     """A Kafka broker, reset before each test. Connect to `samsa.bootstrap_servers`."""
-    samsa_session.reset()
+    _prepare(samsa_session, request)
     return samsa_session
 
 
 @pytest.fixture
-def samsa_cluster(samsa_cluster_session: Cluster) -> Cluster:
+def samsa_cluster(samsa_cluster_session: Cluster, request: pytest.FixtureRequest) -> Cluster:
     """A Kafka cluster whose brokers can be killed and isolated, reset before each test."""
-    samsa_cluster_session.reset()
+    _prepare(samsa_cluster_session, request)
     return samsa_cluster_session
 
 
@@ -45,11 +49,28 @@ def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Adds the broker's log to the report of a failed test."""
+    """Fails a test whose faults never fired, and adds the broker's log to the report of a failed test."""
     report = (yield).get_result()
-    if report.failed:
-        brokers = {each for each in (getattr(item, "funcargs", None) or {}).values() if isinstance(each, Broker)}
-        report.sections.extend(("Captured Samsa log", broker.log) for broker in brokers if broker.log)
+    if report.when == "setup" and report.passed:
+        return
+    brokers = {each for each in (getattr(item, "funcargs", None) or {}).values() if isinstance(each, Broker)}
+    for broker in brokers | item.stash.get(_BROKERS, set()):
+        try:
+            broker.faults.verify()
+        except SamsaAssertionError as failure:
+            problem = "".join(format_exception(failure.__cause__) if failure.__cause__ else []) + str(failure)
+            if report.passed:
+                report.outcome, report.longrepr = "failed", problem
+            else:
+                report.sections.append(("Samsa faults", problem))
+        if report.failed and broker.log:
+            report.sections.append(("Captured Samsa log", broker.log))
+
+
+def _prepare(broker: Broker, request: pytest.FixtureRequest) -> None:
+    # A fixture that a test requests with `getfixturevalue` is not among its arguments.
+    request.node.stash.setdefault(_BROKERS, set()).add(broker)
+    broker.reset()
 
 
 def _options(config: pytest.Config) -> dict[str, Any]:

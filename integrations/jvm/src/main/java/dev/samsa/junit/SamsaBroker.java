@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -31,6 +33,10 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   final Set<String> declaredTopics;
   /** The partition count of the declared topics, or -1 for the broker's default. */
   final int partitions;
+  /** The first exception from a fault's callback since the faults were last verified. */
+  final AtomicReference<Throwable> callbackFailure = new AtomicReference<>();
+  /** How often all faults were removed. Each time ends the threads of their callbacks. */
+  final AtomicLong faultClearings = new AtomicLong();
   private final ReentrantLock runningTest = new ReentrantLock();
   private volatile Duration waitTimeout =
       Duration.ofMillis(Executable.setting("samsa.wait.timeout.ms").map(Long::parseLong).orElse(10_000L));
@@ -82,12 +88,17 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
    * Removes all topics, groups and faults, restarts killed brokers, and restores the declared topics and initial state.
    * Connected consumers first give up their partitions, at their next heartbeat, and then start from offset 0.
    * In a Spring test, listener containers are stopped meanwhile, and {@code NewTopic} beans are created again.
+   * Afterwards, this throws what {@link #verifyFaults()} would have thrown.
    */
   public void reset() {
-    aroundReset.accept(() -> {
-      process.post("/reset");
-      createDeclaredTopics();
-    });
+    try {
+      verifyFaults();
+    } finally {
+      aroundReset.accept(() -> {
+        process.post("/reset");
+        createDeclaredTopics();
+      });
+    }
   }
 
   /** Returns the broker's time. */
@@ -229,12 +240,59 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /** Injects a fault, which lasts until it is closed or the test ends. */
   public InjectedFault inject(Fault fault) {
-    return new InjectedFault(this, process.send("POST", "/faults", fault.fields, Duration.ZERO).number("id"));
+    var injected = new InjectedFault(this, process.send("POST", "/faults", fault.fields, Duration.ZERO).number("id"));
+    if (fault.callback != null) injected.serve(fault.callback);
+    return injected;
+  }
+
+  /**
+   * Checks that each fault has fired unless it is optional, and that no callback has thrown. Each problem is reported
+   * once. {@link SamsaTest} calls this after each test.
+   *
+   * @throws AssertionError with the faults, and why they did not fire
+   */
+  public void verifyFaults() {
+    var cause = callbackFailure.getAndSet(null);
+    var problems = new ArrayList<String>();
+    if (cause != null) problems.add("the callback of a fault failed: " + cause);
+    try {
+      process.post("/faults/verify");
+    } catch (SamsaException e) {
+      // Without a response, the broker is closed or has crashed, which any other call reports.
+      if (e.error() != null) problems.add(e.getMessage());
+    }
+    if (!problems.isEmpty()) throw new AssertionError(String.join("\n", problems), cause);
+  }
+
+  /** Rewinds a group to the beginning of all its topics. Its members rejoin, and receive the records again. */
+  public void redeliver(String group) {
+    process.post("/groups/" + encode(group) + "/redeliver");
+  }
+
+  /** Like {@link #redeliver(String)}, but from an offset of one partition. */
+  public void redeliver(String group, String topic, int partition, long offset) {
+    process.post("/groups/" + encode(group) + "/redeliver", "topic", topic, "partition", partition, "offset", offset);
+  }
+
+  /** Waits until a group is stable, and then has another member join and leave it. */
+  public void rebalance(String group) {
+    process.await("/groups/" + encode(group) + "/rebalance", waitTimeout);
+  }
+
+  /** Ends the sessions of a group's members, which lose their partitions and cannot commit. */
+  public void expireMembers(String group) {
+    process.post("/groups/" + encode(group) + "/expire");
+  }
+
+  /** Takes over a transactional ID, which aborts its open transaction and fences its producer. */
+  public void fenceProducer(String transactionalId) {
+    process.post("/producers/" + encode(transactionalId) + "/fence");
   }
 
   /** Removes all faults. */
   public void clearFaults() {
     process.delete("/faults");
+    faultClearings.incrementAndGet();
   }
 
   /** Removes the faults that were injected into one broker. */
@@ -255,10 +313,17 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     return process.post("/requests", "api", api, "version", version, "body", body, "nodeId", nodeId).fields();
   }
 
-  /** Shuts down and waits for the process to exit. This is idempotent. */
+  /**
+   * Shuts down and waits for the process to exit. This is idempotent. Afterwards, it throws what
+   * {@link #verifyFaults()} would have thrown.
+   */
   @Override
   public void close() {
-    process.close();
+    try {
+      verifyFaults();
+    } finally {
+      process.close();
+    }
   }
 
   /** Waits for other tests that use this broker. The same thread must call {@link #endTest}, even on failure. */
@@ -267,10 +332,16 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     if (reset) reset();
   }
 
-  void endTest() {
+  /** @param failure what the test has thrown, or null */
+  void endTest(Throwable failure) {
     if (!runningTest.isHeldByCurrentThread()) return;
     try {
       if (process.isAlive()) recover();
+      verifyFaults();
+    } catch (AssertionError unfired) {
+      // Throwing would turn a test that an assumption has aborted into a failure.
+      if (failure == null) throw unfired;
+      failure.addSuppressed(unfired);
     } finally {
       runningTest.unlock();
     }

@@ -43,15 +43,15 @@ final class SamsaExtension implements
   public void beforeEach(ExtensionContext context) {
     if (usesSpring(context)) return;
     var broker = runningOf(context).broker();
-    context.getStore(NAMESPACE).put(context.getUniqueId(), (Runnable) broker::endTest);
+    context.getStore(NAMESPACE).put(context.getUniqueId(), broker);
     var reset = annotationOf(ownerOf(context)).orElseThrow().reset();
     broker.beginTest(reset == SamsaTest.Reset.DEFAULT ? !HAS_EMBEDDED_KAFKA : reset == SamsaTest.Reset.EACH_TEST);
   }
 
   @Override
   public void afterEach(ExtensionContext context) {
-    var endTest = context.getStore(NAMESPACE).remove(context.getUniqueId(), Runnable.class);
-    if (endTest != null) endTest.run();
+    var broker = context.getStore(NAMESPACE).remove(context.getUniqueId(), SamsaBroker.class);
+    if (broker != null) broker.endTest(context.getExecutionException().orElse(null));
   }
 
   @Override

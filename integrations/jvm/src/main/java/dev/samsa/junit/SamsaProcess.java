@@ -79,7 +79,7 @@ final class SamsaProcess {
     return tail.toString();
   }
 
-  private static <T> Future<T> inBackground(String name, Callable<T> work) {
+  static <T> Future<T> inBackground(String name, Callable<T> work) {
     var task = new FutureTask<>(work);
     var thread = new Thread(task, name);
     thread.setDaemon(true);

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * an {@code EmbeddedKafkaBroker} parameter, {@code EmbeddedKafkaCondition.getBroker()} and the system properties work
  * as they do with {@code @EmbeddedKafka}.
  *
- * <p>After each test, faults are removed, and killed or isolated brokers are brought back. With parallel execution,
- * tests that share a broker run one at a time.
+ * <p>After each test, faults are removed, and killed or isolated brokers are brought back. The test fails if a fault
+ * never fired. With parallel execution, tests that share a broker run one at a time.
  */
 @Documented
 @Inherited

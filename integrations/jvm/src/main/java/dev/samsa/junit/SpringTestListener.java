@@ -32,6 +32,6 @@ final class SpringTestListener implements TestExecutionListener {
 
   @Override
   public void afterTestMethod(TestContext context) {
-    if (context.removeAttribute(ATTRIBUTE) instanceof SamsaBroker broker) broker.endTest();
+    if (context.removeAttribute(ATTRIBUTE) instanceof SamsaBroker broker) broker.endTest(context.getTestException());
   }
 }

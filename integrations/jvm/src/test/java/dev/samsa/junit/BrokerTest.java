@@ -11,9 +11,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.BeforeEach;
@@ -160,8 +162,68 @@ class BrokerTest {
   void everyKindOfFaultIsAcceptedAndTyposAreNot() {
     var faults =
         List.of(Fault.delay(Duration.ofSeconds(1)), Fault.disconnect(), Fault.blackHole(), Fault.refuseWrites("EIO"));
-    for (var fault : faults) assertEquals(0, samsa.inject(fault.clientId("nobody")).fired());
+    for (var fault : faults) assertEquals(0, samsa.inject(fault.clientId("nobody").optional()).fired());
     assertEquals("INVALID_REQUEST", errorOf(() -> samsa.inject(Fault.barrier().api("Produse"))));
+  }
+
+  @Test
+  void aFaultSelectsByPartitionAndPosition() {
+    var reject = Fault.error("POLICY_VIOLATION").api("Produce").clientId("samsa-embedded");
+    samsa.inject(reject.partition("orders", 1).nth(2));
+    for (int partition : List.of(1, 0, 0)) samsa.produce(Message.to("orders").partition(partition));
+    assertEquals("POLICY_VIOLATION", errorOf(() -> samsa.produce(Message.to("orders").partition(1))));
+    samsa.produce(Message.to("orders").partition(1));
+  }
+
+  @Test
+  void aFaultThatNeverFiredIsReportedOnceAndTheResetHappens() {
+    samsa.inject(Fault.disconnect().clientId("biling").group("g").transactionalId("t").probability(0.5, 7));
+    samsa.inject(Fault.disconnect().api("Fetch").hasRecords().optional());
+    var message = assertThrows(AssertionError.class, samsa::reset).getMessage();
+    assertTrue(message.matches("(?s).*biling.*never fired.*") && !message.contains("Fetch"), message);
+    assertEquals(List.of("orders"), samsa.topics());
+  }
+
+  @Test
+  void aCallbackRunsWhileItsRequestIsHeldAndItsFailureIsReported() {
+    var events = new CopyOnWriteArrayList<String>();
+    Runnable callback = () -> {
+      events.add("held");
+      if (events.size() > 1) throw new IllegalStateException("the second call");
+    };
+    samsa.inject(Fault.callback(callback).api("Produce").clientId("samsa-embedded"));
+    for (var order : List.of("tea", "milk")) {
+      samsa.produce("orders", order);
+      events.add(order);
+    }
+    assertEquals(List.of("held", "tea", "held", "milk"), events);
+    assertEquals("the second call", assertThrows(AssertionError.class, samsa::verifyFaults).getCause().getMessage());
+  }
+
+  @Test
+  void aGroupIsRewound() {
+    for (var order : List.of("tea", "milk")) samsa.produce("leftover", order);
+    samsa.transaction().sendOffset("billing", "leftover", 0, 2).commit();
+    samsa.waitForConsumerGroup("billing");
+    samsa.redeliver("billing", "leftover", 0, 1);
+    assertEquals(List.of(new Offset("leftover", 0, 1)), samsa.committedOffsets("billing"));
+    samsa.redeliver("billing");
+    assertEquals(List.of(new Offset("leftover", 0, 0)), samsa.committedOffsets("billing"));
+    assertEquals("GROUP_ID_NOT_FOUND", errorOf(() -> samsa.expireMembers("biling")));
+    assertEquals("GROUP_ID_NOT_FOUND", errorOf(() -> samsa.rebalance("biling")));
+  }
+
+  @Test
+  void aFencedProducerCannotCommit() throws Exception {
+    Map<String, Object> config = Map.of("bootstrap.servers", samsa.bootstrapServers(), "transactional.id", "payments");
+    try (var producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer())) {
+      producer.initTransactions();
+      producer.beginTransaction();
+      producer.send(new ProducerRecord<>("orders", BINARY)).get();
+      samsa.fenceProducer("payments");
+      assertThrows(ProducerFencedException.class, producer::commitTransaction);
+    }
+    assertEquals(List.of(), samsa.records("orders"));
   }
 
   @Test

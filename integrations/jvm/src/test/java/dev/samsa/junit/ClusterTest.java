@@ -45,7 +45,7 @@ class ClusterTest {
   @Test
   @Order(3)
   void aTestCanEndWithFaultsAndWithoutAQuorum(SamsaCluster cluster) {
-    cluster.inject(REJECT.api("Produce"));
+    cluster.inject(REJECT.api("Produce").optional());
     cluster.isolate(1);
     for (int nodeId = 1; nodeId <= 3; nodeId++) assertFalse(cluster.kill(nodeId).isRunning());
   }
