@@ -1,7 +1,7 @@
 // This module is imported statically so that it is included in the bundle. Loading it from a separate file would add 2
 // ms to startup.
 import portable from 'crc-32/crc32c.js';
-import { packageRequire } from './package-require.ts';
+import { nativeOr } from './package-require.ts';
 
 type Checksum = (data: Uint8Array, seed?: number) => number;
 
@@ -27,7 +27,7 @@ export function crc32c(data: Buffer, start = 0, end = data.length): number {
   if (native === undefined) {
     untilNativeBytes -= bytes.length;
     if (untilNativeBytes >= 0) return portableCrc32c(bytes);
-    native = loadNative();
+    native = nativeOr('@node-rs/crc32', { crc32c: portableCrc32c }).crc32c;
   }
   return native(bytes);
 }
@@ -35,18 +35,6 @@ export function crc32c(data: Buffer, start = 0, end = data.length): number {
 /** CRC-32 (IEEE) of `data[start, end)` as an unsigned 32-bit number: the checksum of legacy messages. */
 export function crc32(data: Buffer, start = 0, end = data.length): number {
   return process.getBuiltinModule('node:zlib').crc32(data.subarray(start, end));
-}
-
-/**
- * Loads the native CRC implementation, falling back to the portable one if there is no working binary for this machine.
- */
-function loadNative(): Checksum {
-  try {
-    const require = packageRequire();
-    return require('@node-rs/crc32').crc32c;
-  } catch {
-    return portableCrc32c;
-  }
 }
 
 function portableCrc32c(bytes: Uint8Array): number {

@@ -25,14 +25,14 @@ export const entries = {
 };
 
 /**
- * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codecs of
+ * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codec of
  * `samsa/queue`, because a user's bundler does not follow imports into `dist/libraries/`.
  */
 const neededAtOnce = {
   name: 'needed-at-once',
   setup(build) {
     build.onResolve({ filter: /^crc-32\/crc32c\.js$/ }, ({ path }) => ({ path: join(root, 'node_modules', path) }));
-    build.onResolve({ filter: /^(fzstd|snappyjs)$/ }, ({ path }) => ({
+    build.onResolve({ filter: /^fzstd$/ }, ({ path }) => ({
       path: fileURLToPath(import.meta.resolve(path)),
     }));
   },

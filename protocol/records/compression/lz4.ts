@@ -2,9 +2,10 @@
  * Reads and writes LZ4 frames. Decompression is implemented here, because the native library cannot limit its output
  * size, rejects the frame headers of magic 0 messages, and is not any faster.
  */
+import { nativeOr } from '../package-require.ts';
 import { corrupt, tooLarge } from './failures.ts';
 import { decompressLz4Block } from './lz4-block.ts';
-import { loadNative } from './native.ts';
+import { compressLz4Block } from './portable-blocks.ts';
 import { xxhash32 } from './xxhash32.ts';
 
 interface Lz4 {
@@ -30,15 +31,36 @@ const CONTENT_SIZE_FLAG = 0x08;
 const UNSUPPORTED_FLAGS = 0x03;
 
 const STORED_FLAG = 0x80000000;
+/** The smallest block size, which Kafka uses, and its block descriptor. */
+const BLOCK_BYTES = 64 * 1024;
+const BLOCK_DESCRIPTOR = 0x40;
 
 /**
  * Compresses data into an LZ4 frame. Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly
  * includes the frame's magic number.
  */
 export function compressLz4(data: Buffer, brokenChecksum = false): Buffer {
-  library ??= loadNative<Lz4>('lz4-napi');
+  library ??= nativeOr<Lz4>('lz4-napi', { compressFrameSync: portableFrame });
   const frame = library.compressFrameSync(data);
   if (brokenChecksum) frame[HEADER_BYTES - 1] = headerChecksum(frame, 0, HEADER_BYTES - 1);
+  return frame;
+}
+
+function portableFrame(data: Buffer): Buffer {
+  const word = (value: number): Buffer => {
+    const bytes = Buffer.allocUnsafe(4);
+    bytes.writeUInt32LE(value);
+    return bytes;
+  };
+  const parts = [word(MAGIC), Buffer.of(VERSION | INDEPENDENT_FLAG, BLOCK_DESCRIPTOR, 0)];
+  for (let at = 0; at < data.length; at += BLOCK_BYTES) {
+    const piece = data.subarray(at, at + BLOCK_BYTES);
+    const block = compressLz4Block(piece);
+    if (block.length < piece.length) parts.push(word(block.length), block);
+    else parts.push(word(STORED_FLAG + piece.length), piece);
+  }
+  const frame = Buffer.concat([...parts, word(0)]);
+  frame[HEADER_BYTES - 1] = headerChecksum(frame, MAGIC_BYTES, HEADER_BYTES - 1);
   return frame;
 }
 

@@ -2,19 +2,22 @@
  * Snappy in the `snappy-java` stream format: a header followed by length-prefixed blocks. Like that library, this also
  * reads raw snappy, which some clients write.
  */
+import { nativeOr } from '../package-require.ts';
 import { corrupt, tooLarge } from './failures.ts';
-import { fallbacks, loadNative } from './native.ts';
+import { compressSnappyBlock, decompressSnappyBlock } from './portable-blocks.ts';
 
 interface Snappy {
-  compressSync(data: Uint8Array): Buffer;
-  uncompressSync(data: Uint8Array, options: { asBuffer: true }): Buffer;
+  compressSync(data: Buffer): Buffer;
+  uncompressSync(data: Buffer, options: { asBuffer: true }): Buffer;
 }
 
 let loaded: Snappy | undefined;
-let uncompressor: ((block: Buffer) => Buffer) | undefined;
 
 function library(): Snappy {
-  loaded ??= loadNative<Snappy>('snappy');
+  loaded ??= nativeOr<Snappy>('snappy', {
+    compressSync: compressSnappyBlock,
+    uncompressSync: (block) => decompressSnappyBlock(block, uncompressedBytes(block)),
+  });
   return loaded;
 }
 
@@ -91,20 +94,9 @@ function uncompressedBytes(block: Buffer): number {
 }
 
 function uncompress(block: Buffer): Buffer {
-  uncompressor ??= loadUncompressor();
   try {
-    return uncompressor(block);
+    return library().uncompressSync(block, { asBuffer: true });
   } catch (failure) {
     throw corrupt('snappy', 'cannot be read', failure);
-  }
-}
-
-function loadUncompressor(): (block: Buffer) => Buffer {
-  try {
-    const snappy = library();
-    return (block) => snappy.uncompressSync(block, { asBuffer: true });
-  } catch (failure) {
-    if (fallbacks.snappy === undefined) throw failure;
-    return fallbacks.snappy;
   }
 }

@@ -2,10 +2,9 @@
  * Computes the hash of a group's subscribed topics, which is stored in the group's records (KIP-1101). If the hash
  * changes, partitions were added or replicas moved to other racks, so the group needs a new assignment.
  */
-import { createRequire } from 'node:module';
+import { nativeOr } from '../../../../protocol/records/package-require.ts';
 import type { BrokerRegistration, PartitionRegistration, TopicImage } from '../../metadata/image/image.ts';
-
-const require = createRequire(import.meta.url);
+import { xxh3 } from './xxh3.ts';
 
 const MAGIC = 0;
 
@@ -36,10 +35,12 @@ export function groupHash(topicHashes: ReadonlyMap<string, bigint>): bigint {
   return hashOf(bytes);
 }
 
+let library: { readonly xxh3: { xxh64(bytes: Buffer): bigint } } | undefined;
+
 function hashOf(bytes: Buffer): bigint {
   // The xxhash module is loaded lazily, because classic groups do not need it.
-  const { xxh3 }: typeof import('@node-rs/xxhash') = require('@node-rs/xxhash');
-  return BigInt.asIntN(64, xxh3.xxh64(bytes));
+  library ??= nativeOr('@node-rs/xxhash', { xxh3: { xxh64: xxh3 } });
+  return BigInt.asIntN(64, library.xxh3.xxh64(bytes));
 }
 
 /** Encodes a UUID as two little-endian 64-bit integers. */
