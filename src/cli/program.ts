@@ -2,6 +2,7 @@
 import type { Command as CommandType } from 'commander';
 import packageJson from '../../package.json' with { type: 'json' };
 import { addDumpLogCommand } from './dump-log/command.ts';
+import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
 
 // The time at which the command started. Measurements from this point include Node.js's own startup time, but not
@@ -179,8 +180,10 @@ function addStartCommand(program: CommandType): void {
         process.exit(await startNodes({ ...common, brokers, host, join, onReady: announceReady }));
       }
       const { start } = await import('./start.ts');
-      // Shut down if the supervisor dies; see `startNode`.
-      if (isSupervised) process.once('disconnect', () => process.emit('SIGTERM'));
+      // Shut down if the supervisor requests it or dies; see `startNode`.
+      // As with a real signal, the process just exits if startup has not installed its handler yet.
+      const stop = () => process.emit('SIGTERM') || process.exit(ExitCode.FAILED);
+      if (isSupervised) process.once('message', stop).once('disconnect', stop);
       const exitCode = await start({
         ...common,
         isSupervised,

@@ -149,7 +149,9 @@ function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
       child.once('close', (code, signal) => resolve({ code, signal }));
       child.once('error', reject);
     }),
-    kill: (signal) => void child.kill(signal),
+    // Request a graceful shutdown with a message, because on Windows any signal kills the process. Sending fails only
+    // if the node has already exited.
+    kill: (signal) => void (signal === 'SIGTERM' ? child.send('stop', () => {}) : child.kill(signal)),
   };
 }
 
