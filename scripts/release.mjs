@@ -1,7 +1,7 @@
 /**
  * `npm run release`: builds the artefacts into `release/`, with their SBOMs and `SHA256SUMS`. It publishes nothing.
  *
- *   PART …           any of: package, chart, a target such as linux-x64, python (all wheels), python-TARGET, image,
+ *   PART …           any of: package, chart, a target such as linux-x64, python (all wheels), python-TARGET, python-any, image,
  *                    testcontainers (the image for Testcontainers), image-root (only the images' files), jvm (pins the
  *                    executables in the directory), sums
  *   --out DIRECTORY
@@ -49,6 +49,7 @@ const parts = {
 };
 const otherParts = {
   ...Object.fromEntries(Object.keys(targets).map((target) => [`python-${target}`, () => buildWheel(target)])),
+  'python-any': buildPlainWheel,
   'image-root': buildRoot,
   sums() {},
 };
@@ -92,6 +93,12 @@ async function singleFile(target) {
 
 async function buildWheels() {
   for (const target of Object.keys(targets)) await buildWheel(target);
+  buildPlainWheel();
+}
+
+/** Builds the wheel for all other platforms. It has no executable, and uses the `samsa` command of the npm package. */
+function buildPlainWheel() {
+  pipWheel({});
 }
 
 /**
@@ -99,17 +106,21 @@ async function buildWheels() {
  * integrations/python/hatch_build.py.
  */
 async function buildWheel(target) {
-  const python = toolOf('Python package', ['python3', 'python']);
   const { path, components } = await singleFile(target);
   const { wheel } = targets[target];
-  const options = ['--quiet', '--disable-pip-version-check', '--no-deps', '--wheel-dir', out];
-  execFileSync(python, ['-m', 'pip', 'wheel', ...options, join(root, 'integrations', 'python')], {
-    env: { ...process.env, WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel, PYTHONDONTWRITEBYTECODE: '1' },
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
+  pipWheel({ WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel });
   // Search for the wheel instead of deriving its name from `version`, because Python formats prerelease versions
   // differently.
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
+}
+
+function pipWheel(variables) {
+  const python = toolOf('Python package', ['python3', 'python']);
+  const options = ['--quiet', '--disable-pip-version-check', '--no-deps', '--wheel-dir', out];
+  execFileSync(python, ['-m', 'pip', 'wheel', ...options, join(root, 'integrations', 'python')], {
+    env: { ...process.env, ...variables, PYTHONDONTWRITEBYTECODE: '1' },
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
 }
 
 /** Builds the files that go into the container images, and returns each image's SBOM components. */

@@ -50,9 +50,13 @@ jobs:
         with: { distribution: temurin, java-version: 17 }
       - uses: actions/download-artifact@v5
         with: { path: release, merge-multiple: true }
-      - run: npm run release -- jvm
+      - run: npm run release -- jvm python-any
       - uses: actions/upload-artifact@v4
-        with: { name: samsa-junit, path: release/samsa-junit-* }
+        with:
+          name: samsa-junit
+          path: |
+            release/samsa-junit-*
+            release/*-any.whl
 
   draft:
     needs: [ci, build, jvm]

@@ -5,7 +5,7 @@
  * `--release DIR` uses the wheels already built in DIR.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -34,8 +34,8 @@ try {
   const python = await wheelScenarios(out, join(home, 'python'), !options.short);
   if (!options.short) {
     await scenario(
-      'python: pip selects the right executable for each supported platform, and no executable for unsupported platforms',
-      platforms,
+      'python: pip selects the right executable for each supported platform, and users of other platforms are told to install the npm package',
+      () => platforms(python),
     );
     await scenario('python: ruff, mypy --strict and twine check pass', () => lint(python));
   }
@@ -43,7 +43,7 @@ try {
   rmSync(home, { recursive: true, force: true });
 }
 
-function platforms() {
+function platforms(python) {
   const install = (platform) => {
     const foreign = ['--platform', platform, '--only-binary=:all:', '--target', join(home, platform)];
     pip('install', ...foreign, '--no-index', '--find-links', out, 'samsa-kafka');
@@ -53,8 +53,12 @@ function platforms() {
     const installed = readFileSync(join(install(platform), target === 'windows-x64' ? 'samsa.exe' : 'samsa'));
     assert.ok(installed.equals(readFileSync(join(out, fileNameOf(target)))), target);
   }
-  for (const platform of ['musllinux_1_2_x86_64', 'manylinux2014_x86_64', 'macosx_15_0_x86_64']) {
-    assert.throws(() => install(platform), /No matching distribution/);
+  for (const platform of ['musllinux_1_2_x86_64', 'manylinux2014_x86_64', 'macosx_15_0_x86_64', 'win_arm64']) {
+    const bin = install(platform);
+    assert.ok(!existsSync(bin), platform);
+    const start = `import sys; sys.path.insert(0, sys.argv[1]); import samsa_kafka._process as p; p.find_executable()`;
+    const withoutSamsa = { env: { PATH: '' } };
+    assert.throws(() => run(python, ['-S', '-c', start, join(bin, '..')], withoutSamsa), /npm install --global samsa/);
   }
 }
 

@@ -37,7 +37,10 @@ def find_executable() -> str:
         candidates += [Path(file.locate()) for file in metadata.files("samsa-kafka") or [] if file.name == name]
     found = next((str(path.resolve()) for path in candidates if path.is_file()), None) or shutil.which("samsa")
     if found is None:
-        raise SamsaError("cannot find the samsa executable; reinstall samsa-kafka, or set SAMSA_EXECUTABLE to its path")
+        raise SamsaError(
+            "cannot find the samsa executable. samsa-kafka has none for Intel Macs, Windows on ARM or Alpine: "
+            "install Node.js and run `npm install --global samsa`, or set SAMSA_EXECUTABLE to its path"
+        )
     return found
 
 

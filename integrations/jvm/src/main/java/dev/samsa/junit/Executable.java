@@ -10,6 +10,7 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -56,7 +57,10 @@ final class Executable {
     var release = release();
     var name = fileName();
     var sha256 = release.getProperty(name);
-    if (sha256 == null) throw new SamsaException("this jar has no checksum for " + name + ": " + ALTERNATIVES);
+    if (sha256 == null) {
+      var advice = "install Node.js and run `npm install --global samsa`, or set samsa.executable to its path";
+      throw new SamsaException("this jar knows no executable " + name + " for this platform: " + advice);
+    }
     // A file gets this name only after it was verified and flushed.
     var target = cacheDirectory().resolve("executables").resolve(sha256).resolve(name);
     if (Files.isRegularFile(target)) return checkPrivate(target);
@@ -117,7 +121,16 @@ final class Executable {
 
   private static String fileName() {
     var cpu = System.getProperty("os.arch").replaceAll("amd64|x86_64", "x64").replace("aarch64", "arm64");
-    return WINDOWS ? "samsa-windows-" + cpu + ".exe" : "samsa-" + (MAC ? "macos" : OS) + "-" + cpu;
+    return WINDOWS ? "samsa-windows-" + cpu + ".exe" : "samsa-" + (MAC ? "macos" : OS) + "-" + cpu + (isMusl() ? "-musl" : "");
+  }
+
+  /** Whether this JVM uses musl, as on Alpine, where the Linux executables cannot run. */
+  private static boolean isMusl() {
+    try {
+      return Files.readString(Path.of("/proc/self/maps"), StandardCharsets.ISO_8859_1).contains("/ld-musl-");
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** The cache directory, which the executable also uses to unpack itself. */
