@@ -2,7 +2,8 @@
  * `npm test`: installs, builds and runs vitest. Always ends with `N passed, N failed`, even after a crash. Arguments go
  * to vitest: `npm test -- test/broker/log`.
  *
- * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`).
+ * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`). `npm test -- --disk windows`
+ * selects a disk profile (`test/support/disk-profiles/profiles.ts`).
  */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
@@ -21,6 +22,7 @@ const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
 const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'counts-reporter.mjs')}`];
 const isLong = process.argv[2] === '--long';
 const args = process.argv.slice(isLong ? 3 : 2);
+if (args[0] === '--disk') [, process.env.SAMSA_TEST_DISK] = args.splice(0, 2);
 const files = isLong && args.every((arg) => arg.startsWith('-')) ? longTests() : [];
 const run = spawnSync(process.execPath, [vitest, 'run', ...reporters, ...files, ...args], {
   cwd: root,

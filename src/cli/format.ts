@@ -2,7 +2,10 @@
  * Implements `samsa format` and `samsa info`, which format and inspect a node's data directories. Their options match
  * those of `kafka-storage`.
  */
+
 import { randomBytes } from 'node:crypto';
+import { rmdir, unlink } from 'node:fs/promises';
+import { join } from 'node:path';
 import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { saltPassword, scramMechanism } from '../../protocol/sasl/scram.ts';
 import {
@@ -11,7 +14,12 @@ import {
   loadStorageConfig,
   type StorageConfig,
 } from '../broker/config/load-broker-config.ts';
-import { DirectoryInUseError, LOCK_FILE, lockDirectories } from '../broker/log/directories/directory-lock.ts';
+import {
+  DirectoryInUseError,
+  LOCK_FILE,
+  type LockedDirectories,
+  lockDirectories,
+} from '../broker/log/directories/directory-lock.ts';
 import type { ScramUpsertion } from '../broker/metadata/controller-requests.ts';
 import { refuseForeignContent } from '../broker/metadata/directories/foreign-content.ts';
 import { formatDirectories, type InitialQuorum } from '../broker/metadata/directories/format.ts';
@@ -166,7 +174,7 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
       );
     } catch (failure) {
       for (const path of missing.filter((each) => !made.failed.has(each)))
-        if (fs.startup.list(path).every(({ name }) => name === LOCK_FILE)) await removeDirectory(path, fs);
+        if (fs.startup.list(path).every(({ name }) => name === LOCK_FILE)) await removeDirectory(path, fs, made);
       throw failure;
     } finally {
       await made.release();
@@ -180,7 +188,15 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
  * Deletes a directory. It is renamed first, because another process may recreate and lock the original path while the
  * deletion is running.
  */
-async function removeDirectory(path: string, fs: NodeFileSystem): Promise<void> {
+async function removeDirectory(path: string, fs: NodeFileSystem, locks: LockedDirectories): Promise<void> {
+  if (process.platform === 'win32') {
+    // Windows cannot rename the directory while its lock file is open. It also refuses to delete a lock file that
+    // another process has taken since, and the directory is then that process's.
+    await locks.release();
+    return unlink(join(path, LOCK_FILE))
+      .then(() => rmdir(path))
+      .catch(() => {});
+  }
   const away = `${path}.${process.pid}-delete`;
   await fs.rename(path, away);
   await fs.remove(away);

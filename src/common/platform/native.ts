@@ -4,12 +4,12 @@
  */
 import { createRequire } from 'node:module';
 
-const require = createRequire(import.meta.url);
-
 /**
  * Loads koffi's platform-specific binary package directly. The `koffi` wrapper package is avoided because it has an
  * install script and would take another 6 ms to load. Throws if there is no binary for this platform.
  */
 export function loadKoffi() {
+  // Not created at module load, where it would throw in a CommonJS bundle of `samsa/queue`.
+  const require = createRequire(import.meta.url);
   return require(`@koromix/koffi-${process.platform}-${process.arch}`);
 }

@@ -92,17 +92,21 @@ it('shutdown writes nothing for logs without new records, even though every star
   expect(await writesOfStop()).toBeLessThan(20);
 });
 
-it('a log directory is not marked as cleanly shut down if its disk fails during the batched flush', async () => {
-  const disk = new Disk(1);
-  let logs = await disk.start();
-  await fill(logs, MANY, 1);
-  const repair = disk.fs.inject({ operation: 'sync', path: /^\/data$/, code: 'EIO' });
-  await logs.close();
-  repair();
-  logs = await disk.start();
-  expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([false]);
-  await logs.close();
-});
+// Windows has no batched flush.
+it.skipIf(process.env.SAMSA_TEST_DISK?.startsWith('windows'))(
+  'a log directory is not marked as cleanly shut down if its disk fails during the batched flush',
+  async () => {
+    const disk = new Disk(1);
+    let logs = await disk.start();
+    await fill(logs, MANY, 1);
+    const repair = disk.fs.inject({ operation: 'sync', path: /^\/data$/, code: 'EIO' });
+    await logs.close();
+    repair();
+    logs = await disk.start();
+    expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([false]);
+    await logs.close();
+  },
+);
 
 class Disk {
   readonly fs: MemoryFileSystem;

@@ -81,6 +81,17 @@ describe('on Windows', () => {
     }
   });
 
+  it('appends to a log whose directory has just been renamed', async () => {
+    const { fs } = windows();
+    const logs = await open(fs);
+    await write(logs, 'before');
+    await logs.get(ORDERS)!.rename('/data/elsewhere');
+    await write(logs, 'after');
+    await logs.get(ORDERS)!.rename('/data/orders-0');
+    await logs.close();
+    expect(await valuesIn((await open(fs)).get(ORDERS)!)).toEqual(['before', 'after']);
+  });
+
   it('writes a checkpoint that a virus scanner holds open', async () => {
     const { disk, fs } = windows();
     const logs = await open(fs);

@@ -53,8 +53,9 @@ function value(index: number): Buffer {
   return batch([String(index).padStart(4, '0')], { timestamp: NOW + index });
 }
 
-/** Lists the index files in `directory` that this process has memory-mapped. */
+/** Lists the index files in `directory` that this process has memory-mapped. Only Linux reports them. */
 function mapped(directory: string): string[] {
+  if (process.platform !== 'linux') return [];
   const lines = readFileSync('/proc/self/maps', 'utf8').split('\n');
   return lines.filter((line) => line.includes(directory)).map((line) => line.slice(line.lastIndexOf('/') + 1));
 }

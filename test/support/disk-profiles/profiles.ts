@@ -1,6 +1,6 @@
 /**
- * Runs tests and simulations on the disks of other platforms. `SAMSA_TEST_DISK` selects the profile, as does
- * `npm run test:simulation -- --disk NAME`.
+ * Runs tests and simulations on the disks of other platforms. `SAMSA_TEST_DISK` selects the profile, as do
+ * `npm test -- --disk NAME` and `npm run test:simulation -- --disk NAME`.
  */
 import { sleep } from '../../../src/common/async/sleep.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';

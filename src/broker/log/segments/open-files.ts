@@ -146,7 +146,7 @@ export class SharedFile {
 
   /** The open file, for synchronous use; `undefined` if it is not open. */
   get current(): File | undefined {
-    if (this.#handle === undefined || this.#handle.file.isSuspended) return undefined;
+    if (this.#handle === undefined) return undefined;
     this.#handle.wasUsed = true;
     return this.#handle.file;
   }

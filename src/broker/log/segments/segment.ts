@@ -167,8 +167,7 @@ export class Segment {
   /** Writes synchronously, blocking the event loop. If the file is not open, writes nothing and returns false. */
   writeSync(buffers: readonly Buffer[], position: number): boolean {
     const file = this.#file.current;
-    file?.writeSync(buffers, position);
-    return file !== undefined;
+    return file !== undefined && file.writeSync(buffers, position) !== 'suspended';
   }
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {

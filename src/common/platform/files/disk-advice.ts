@@ -3,6 +3,9 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 
+/** For Windows, where a file that another program has open cannot be changed. */
+const CLOSE_PROGRAMS = 'close the program that keeps a file open there, and exclude the directory from virus scans';
+
 /** Details that distinguish between possible causes of an error. */
 export interface DiskFacts {
   /** The user ID of this process. Undefined on systems without user IDs. */
@@ -46,6 +49,8 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
     case 'EACCES':
     case 'EPERM':
       return aboutPermission(path, facts);
+    case 'EBUSY':
+      return facts.userId === undefined ? CLOSE_PROGRAMS : undefined;
     case 'EROFS':
       if (container === 'kubernetes') return `${path} is read-only: mount a volume there, without readOnly: true`;
       if (container === 'docker') return `${path} is read-only: mount a volume there, without :ro`;
@@ -77,7 +82,7 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
 }
 
 function aboutPermission(path: string, { userId, nearest, container }: DiskFacts): string {
-  if (userId === undefined) return `grant the user that runs the broker write access to ${path}`;
+  if (userId === undefined) return `grant the user that runs the broker write access to ${path}, or ${CLOSE_PROGRAMS}`;
   if (userId === 0) {
     return `access is denied even to root: with SELinux, mount the volume with :z; with NFS, export it without root_squash; otherwise run chattr -R -i ${path}`;
   }

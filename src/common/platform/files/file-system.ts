@@ -151,11 +151,6 @@ export const PIECE_BYTES = 1024 * 1024;
 /** An open file. All reads and writes have an explicit position. */
 export interface File {
   readonly path: string;
-  /**
-   * True if a rename has closed the descriptor. The next asynchronous operation reopens it, and `writeSync` must not be
-   * called until then.
-   */
-  readonly isSuspended?: boolean;
   size(): Promise<number>;
   /** Reads up to `length` bytes into `buffer` at `bufferOffset`. Returns how many were read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number>;
@@ -174,8 +169,12 @@ export interface File {
   sendNow(socket: number, position: number, bytes: number): number;
   /** Writes all of `buffers` at `position`, retrying short writes. */
   write(buffers: readonly Buffer[], position: number): Promise<void>;
-  /** Like `write`, but blocks the event loop. Use it only for small writes to a fast disk. */
-  writeSync(buffers: readonly Buffer[], position: number): void;
+  /**
+   * Like `write`, but blocks the event loop. Use it only for small writes to a fast disk. If a rename has closed the
+   * descriptor, it writes nothing and returns `suspended`; `write` then reopens the file.
+   */
+  // biome-ignore lint/suspicious/noConfusingVoidType: files that are never suspended return nothing
+  writeSync(buffers: readonly Buffer[], position: number): void | 'suspended';
   truncate(size: number): Promise<void>;
   /** Flushes the file (fsync). */
   sync(): Promise<void>;

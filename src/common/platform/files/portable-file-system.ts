@@ -256,10 +256,6 @@ class ReopeningFile implements File {
     await this.#closeDescriptor().finally(() => this.#table.delete(this));
   }
 
-  get isSuspended(): boolean {
-    return this.#file === undefined;
-  }
-
   get isSendable(): boolean {
     return this.#file?.isSendable === true;
   }
@@ -274,10 +270,9 @@ class ReopeningFile implements File {
     return this.#file?.sendNow(socket, position, bytes) ?? 0;
   }
 
-  writeSync(buffers: readonly Buffer[], position: number): void {
+  writeSync(buffers: readonly Buffer[], position: number): ReturnType<File['writeSync']> {
     this.#checkNotClosed();
-    if (this.#file === undefined) throw new Error(`${this.path} is suspended, so it cannot be written synchronously`);
-    this.#file.writeSync(buffers, position);
+    return this.#file === undefined ? 'suspended' : this.#file.writeSync(buffers, position);
   }
 
   size(): Promise<number> {

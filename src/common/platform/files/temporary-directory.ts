@@ -10,5 +10,6 @@ export interface TemporaryDirectory {
 /** Creates an empty directory in the system's temporary directory. */
 export async function temporaryDirectory(prefix: string): Promise<TemporaryDirectory> {
   const path = await mkdtemp(join(tmpdir(), prefix));
-  return { path, remove: () => rm(path, { recursive: true, force: true }) };
+  // Retry, because on Windows a virus scanner may have a file open.
+  return { path, remove: () => rm(path, { recursive: true, force: true, maxRetries: 10 }) };
 }
