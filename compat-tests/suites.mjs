@@ -444,6 +444,23 @@ export const suites = {
     programs: ['../scripts/metadata-limits.mjs'],
     isAlone: true,
   },
+  windows: {
+    does: 'the Windows executable and npm package under Wine, with real clients and a soak test; needs root; `-- --minutes N`',
+    tier: 'nightly',
+    programs: ['platforms/windows.mjs'],
+    isAlone: true,
+  },
+  'windows-tests': {
+    does: '`npm test` under Wine; needs root',
+    tier: 'nightly',
+    programs: ['platforms/windows-tests.mjs'],
+    isAlone: true,
+  },
+  platforms: {
+    does: 'a case-insensitive disk, 256 open files, arm64 and musl; needs root',
+    tier: 'nightly',
+    programs: ['platforms/platforms.mjs'],
+  },
   site: {
     does: 'builds the website, and checks its links, search and accessibility in Chromium',
     tier: 'nightly',

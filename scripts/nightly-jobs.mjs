@@ -2,6 +2,10 @@
 import { suites } from '../compat-tests/suites.mjs';
 import { simulations } from './simulations.mjs';
 
+/** The disk profiles (`test/support/disk-profiles/profiles.ts`), and the tests that run under each. */
+const DISKS = ['windows', 'case-insensitive'];
+const ON_DISKS = ['test/broker/', 'test/admin/backup/', 'test/simulation/'];
+
 /** The jobs by name: `args` is the script and its arguments, and `needs` is as in `compat-tests/suites.mjs`. */
 export const nightlyJobs = new Map([
   ['long', { args: ['scripts/test.mjs', '--long'] }],
@@ -9,6 +13,10 @@ export const nightlyJobs = new Map([
   ...Object.entries(simulations).map(([name, { seeds }]) => [
     `simulation:${name}`,
     { args: ['scripts/simulation.mjs', name, '--seeds', String(seeds)] },
+  ]),
+  ...DISKS.flatMap((disk) => [
+    [`disk:${disk}`, { args: ['scripts/test.mjs', '--disk', disk, ...ON_DISKS] }],
+    [`simulation:cluster-${disk}`, { args: ['scripts/simulation.mjs', 'cluster', '--disk', disk, '--seeds', '500'] }],
   ]),
   ...Object.entries(suites)
     .filter(([, { tier, short }]) => tier === 'nightly' || short !== undefined)

@@ -22,5 +22,22 @@ jobs:
         with: { python-version: '3.11' }
       # Some suites install Debian's packages, and run containers.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+  desktop:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      # Some tests connect from a second address, and macOS has only 127.0.0.1. Without it, they are skipped.
+      - if: runner.os == 'macOS'
+        run: sudo ifconfig lo0 alias 127.0.0.2
+      - run: npm test
+      - if: ${{ !cancelled() }}
+        run: node compat-tests/platforms/on-disk.mjs
   audit:
     uses: ./.github/workflows/audit.yaml

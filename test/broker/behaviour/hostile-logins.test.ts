@@ -5,6 +5,7 @@ import { type Random, seededRandom } from '../../../src/common/platform/random.t
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { eventually } from '../../support/eventually.ts';
+import { hasSecondAddress } from '../../support/platform.ts';
 import { encodeFrame, RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
@@ -99,7 +100,10 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('each failed authentication is logged, and once 64 failures from one address are awaiting a response, even a correct password from that address is delayed', async () => {
+test('each failed authentication is logged, and once 64 failures from one address are awaiting a response, even a correct password from that address is delayed', async ({
+  skip,
+}) => {
+  skip(!hasSecondAddress, 'needs 127.0.0.2');
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

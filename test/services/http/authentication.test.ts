@@ -9,6 +9,7 @@ import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
+import { hasSecondAddress } from '../../support/platform.ts';
 import { EventReader } from './event-reader.ts';
 import { ALICE, allowAlice, alterScramUser, ask, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
@@ -134,7 +135,8 @@ describe('HTTP authentication', () => {
 
   test('returns 503 when more than 64 login attempts are in progress, without using up request slots', {
     tags: 'long',
-  }, async () => {
+  }, async ({ skip }) => {
+    skip(!hasSecondAddress, 'needs 127.0.0.2');
     const clock = new StoppedClock();
     const http = await startSasl({ 'http.max.in.flight.requests': '1' }, { clock });
     const guesses = Array.from({ length: 80 }, (_, at) => ask(http, '/topics', basic('alice', `guess ${at}`)));

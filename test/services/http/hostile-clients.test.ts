@@ -9,6 +9,7 @@ import { authority } from '../../support/certificates.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { eventually } from '../../support/eventually.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
+import { hasSecondAddress } from '../../support/platform.ts';
 import { ALICE, BOB, basic, startSasl } from './logins.ts';
 import { metric, startHttp, type TestHttp } from './support.ts';
 
@@ -59,7 +60,10 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 describe('connections', () => {
-  test('a client that fills every connection slot with health checks cannot block other clients, even those with the same IP address', async () => {
+  test('a client that fills every connection slot with health checks cannot block other clients, even those with the same IP address', async ({
+    skip,
+  }) => {
+    skip(!hasSecondAddress, 'needs 127.0.0.2');
     const http = await startSasl({ 'http.max.connections': '10' });
     const bystander = await open(http, OTHER_ADDRESS);
     expect(await get(bystander, '/health')).toBe(200);
@@ -96,7 +100,8 @@ describe('connections', () => {
     await closeOf(socket);
   });
 
-  test('max.connections.per.ip and its overrides apply, including after a dynamic change', async () => {
+  test('max.connections.per.ip and its overrides apply, including after a dynamic change', async ({ skip }) => {
+    skip(!hasSecondAddress, 'needs 127.0.0.2');
     const http = await startHttp({
       'max.connections.per.ip': '1',
       'max.connections.per.ip.overrides': `${OTHER_ADDRESS}:2`,
@@ -241,7 +246,10 @@ describe('while an address has 64 failed logins pending', () => {
     expect(metrics).toContain('samsa_http_failed_authentication_total{reason="throttled"} 11\n');
   });
 
-  test('other addresses can log in, and an authenticated connection keeps working until its credentials change', async () => {
+  test('other addresses can log in, and an authenticated connection keeps working until its credentials change', async ({
+    skip,
+  }) => {
+    skip(!hasSecondAddress, 'needs 127.0.0.2');
     const { http, established } = await saturated();
     expect(await get(await open(http, OTHER_ADDRESS), '/topics', ALICE)).toBe(200);
     expect(await get(established, '/topics', ALICE)).toBe(200);

@@ -1,0 +1,10 @@
+/** What this machine offers to tests. Skip a test only if it cannot run here, and state the reason beside it. */
+import { createServer } from 'node:net';
+
+export const isWindows = process.platform === 'win32';
+
+/** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
+export const hasSecondAddress = await new Promise<boolean>((resolve) => {
+  const server = createServer().once('error', () => resolve(false));
+  server.listen(0, '127.0.0.2', () => server.close(() => resolve(true)));
+});
