@@ -51,9 +51,11 @@ test('the built code imports only modules that are installed with the package', 
   const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
   const ours = files.filter((file) => /\.c?js$/.test(file) && !file.startsWith('libraries'));
   const imported = ours.flatMap((file) =>
-    [...read(`dist/${file}`).matchAll(/(?:^(?:import|\}).* from |\b(?:import|require\d*)\()"([@\w][\w@:/.-]*)"/gm)].map(
-      ([, name]) => name!,
-    ),
+    [
+      ...read(`dist/${file}`).matchAll(
+        /(?:^(?:import|\}).* from |\b(?:import|require\d*|nativeOr)\()"([@\w][\w@:/.-]*)"/gm,
+      ),
+    ].map(([, name]) => name!),
   );
   expect(imported).toContain('@node-rs/crc32');
   const isThere = (name: string): boolean =>
