@@ -63,6 +63,12 @@ export const suites = {
     programs: ['artefacts/artefacts.mjs'],
     short: '--short',
   },
+  findings: {
+    does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing; `-- --only NAME`',
+    tier: 'gate',
+    programs: ['findings/findings.mjs'],
+    short: '--short',
+  },
   embedded: {
     does: 'the published package, installed in a separate project',
     tier: 'gate',
@@ -407,6 +413,11 @@ export const suites = {
     tier: 'nightly',
     programs: ['karapace/karapace.mjs'],
     needs: 'KARAPACE_PYTHON',
+  },
+  'findings-rolling': {
+    does: 'correct clients cause no warning in 30 minutes of rolling restarts of themselves and the brokers; `-- --minutes N`',
+    tier: 'nightly',
+    programs: ['findings/rolling.mjs'],
   },
   'groups-speed': {
     does: 'rebalance time with three Java consumers and with 1,000 members; memory use of 10,000 groups',

@@ -15,7 +15,12 @@ await ensureBuilt();
 const main = join(root, 'dist', 'cli', 'main.js');
 // Run the broker in this process instead of a child process, so that it receives signals directly and sets the exit
 // code.
-process.argv.splice(1, 1, main, 'start', '--default', 'http.listeners=http://localhost:8082');
+const defaults = [
+  'http.listeners=http://localhost:8082',
+  'samsa.diagnostics=full',
+  'samsa.group.remove.disconnected.members=true',
+];
+process.argv.splice(1, 1, main, 'start', ...defaults.flatMap((setting) => ['--default', setting]));
 await import(pathToFileURL(main).href);
 
 /**

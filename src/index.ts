@@ -1,4 +1,5 @@
 /** The main entry point of the `samsa` package, which runs a broker inside a Node process. */
+export type { ApplicationFinding, ConnectedClient, TracedRequest, TraceFilter } from '../protocol/diagnostics.ts';
 export { type ErrorName, KafkaError } from '../protocol/errors.ts';
 // These types are re-exported so that the published type declarations do not have to import all of `samsa/protocol`.
 export type { Decoded, Encodable, Message as MessageSchema } from '../protocol/schema/table.ts';

@@ -43,6 +43,7 @@ const topLevelRules: ImportRules = {
   'broker/peers': [...shared, 'client', 'broker'],
   'broker/dispatch': [...shared, 'client', 'broker'],
   'broker/health': [...shared, 'admin', 'broker'],
+  'broker/diagnostics': [...shared, 'client', 'admin', 'broker'],
   'broker/mirroring': [...shared, 'client', 'admin', 'broker'],
   'broker/balancing': [...shared, 'client', 'admin', 'broker'],
   'broker/node': [...shared, 'client', 'admin', 'broker'],
@@ -89,6 +90,14 @@ const folderRules: ImportRules = {
   'broker/peers': clusterClient,
   'broker/dispatch': clusterClient,
   'broker/health': [...withMetadata, 'broker/raft', 'broker/replication', 'broker/tier', 'admin/health'],
+  'broker/diagnostics': [...clusterClient, 'broker/dispatch'],
+  // Detectors are pure functions of their evidence.
+  'broker/diagnostics/detectors': [
+    'protocol',
+    'admin/health/finding.ts',
+    'broker/diagnostics/evidence.ts',
+    'broker/diagnostics/libraries.ts',
+  ],
   'broker/mirroring': [...clusterClient, 'admin'],
   'broker/balancing': [...clusterClient, 'admin'],
   'broker/metrics': [

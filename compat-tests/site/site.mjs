@@ -23,6 +23,10 @@ const SEARCHES = {
   'dead letter': 'queues',
   backup: 'backup',
   'exactly once': 'guarantees',
+  'consumer not receiving messages': 'findings',
+  'max.poll.interval': 'findings',
+  'poison pill': 'findings',
+  ProducerFenced: 'findings',
 };
 /** The pages that get an accessibility audit: one of each kind. Links and page width are checked on all pages. */
 const AUDITED = [

@@ -167,6 +167,11 @@ export function groupsClassPath() {
   return compiledJava('java-groups', [folder('groups', 'Member.java')]);
 }
 
+/** The class path of Kafka's jars and of the clients that make mistakes on command. */
+export function findingsClassPath() {
+  return compiledJava('java-findings', [folder('findings', 'Actors.java')]);
+}
+
 /** The class path of Kafka's jars and of the share consumers that the tests control through commands. */
 export function shareGroupsClassPath() {
   return compiledJava('java-share-groups', [folder('share-groups', 'Workers.java')]);

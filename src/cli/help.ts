@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'Queues and schemas:': 'queue cancel schema',
     'Configuration and security:': 'config user acl',
     'Cluster operations:': 'cluster backup restore mirror format',
-    'Troubleshooting:': 'doctor info dump-log wire',
+    'Troubleshooting:': 'doctor clients trace info dump-log wire',
     'Shell and help:': 'completion help',
   },
   cluster: {
@@ -133,6 +133,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "samsa format --brokers 3 --add-scram 'SCRAM-SHA-512=[name=admin,password=change-me]'",
   ],
   doctor: ['samsa doctor kafka1.example.com:9092', 'samsa doctor localhost:9093 --command-config client.properties'],
+  clients: ['samsa clients'],
+  trace: ['samsa trace --topic orders', 'samsa trace --client billing --api OffsetCommit --verbose --duration 30s'],
   info: ['samsa info --data-dir ./kafka-data'],
   'dump-log': [
     'samsa dump-log samsa-data/orders-0 --print-data-log',

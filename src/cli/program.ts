@@ -15,8 +15,13 @@ const { DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.t
 
 const COMPLETION_COMMANDS = ['completion', 'complete'];
 
-/** Running `samsa` without a command starts a broker with the HTTP API and the web console enabled. */
-const DEFAULT_COMMAND = ['start', '--default', 'http.listeners=http://localhost:8082'];
+/** Running `samsa` without a command starts a broker for development, with the web console and findings in its log. */
+const DEFAULT_COMMAND = [
+  'start',
+  ...['--default', 'http.listeners=http://localhost:8082'],
+  ...['--default', 'samsa.diagnostics=full'],
+  ...['--default', 'samsa.group.remove.disconnected.members=true'],
+];
 const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
 
 const PLAIN_OR_START =

@@ -25,10 +25,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
       if (end === null || !(await hasMessages(client, { topic, partition, offset: position }, end))) continue;
       const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
       if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end offset is ${end}`);
-      throw new Error(
-        `${reason}: nothing is committed, the end offset is ${end}. Consumers skip earlier messages unless they start from ` +
-          'the beginning: `fromBeginning: true` in kafkajs and NestJS.',
-      );
+      throw new Error(`${reason}: nothing is committed, the end offset is ${end}`);
     }
   } finally {
     cluster.close();

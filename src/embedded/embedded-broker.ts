@@ -1,4 +1,5 @@
 import { partitionName } from '../../protocol/topic-partition.ts';
+import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
@@ -40,6 +41,7 @@ export interface EmbeddedParts {
   readonly consumers: ConnectedConsumers;
   /** The wall clock, for code that waits for the broker. */
   readonly wallClock: Clock;
+  readonly diagnostics: TestDiagnostics;
   /** Called after the broker has stopped. */
   readonly cleanUp: () => Promise<void>;
 }
@@ -56,6 +58,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   protected readonly brokerClock: Clock;
   /** @internal */
   protected readonly wallClock: Clock;
+  /** @internal */
+  protected readonly diagnostics: TestDiagnostics;
   readonly faults: FaultInjector;
   readonly #relaunch: EmbeddedParts['relaunch'];
   #launched: LaunchedBroker;
@@ -78,6 +82,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     this.#launched = launched;
     this.#relaunch = relaunch;
     this.wallClock = wallClock;
+    this.diagnostics = parts.diagnostics;
     this.#cleanUp = cleanUp;
     this.brokerClock = clock;
     this.clock = clock;
@@ -103,6 +108,11 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   /** @internal */
   protected runningBroker(): Broker {
     return this.#broker;
+  }
+
+  /** @internal */
+  protected runningBrokers(): Broker[] {
+    return this.isRunning ? [this.#broker] : [];
   }
 
   /** @internal */
@@ -216,6 +226,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       const addresses = addressesOf(this.#launched);
       // Ignore errors, because a broker whose disk has failed cannot stop cleanly, and its data is no longer needed.
       await this.#launched.stop().catch(() => {});
+      this.forgetDiagnostics();
       this.#launched = await this.#relaunch(addresses);
       return;
     }
@@ -237,6 +248,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       createMissingTopics(client, this.#topics),
     ]);
     this.#earlierTopics.add(gone);
+    this.forgetDiagnostics();
   }
 
   /**

@@ -1,3 +1,13 @@
+import {
+  type ApplicationFinding,
+  type ConnectedClient,
+  type FindingCode,
+  mergeClients,
+  mergeFindings,
+  type TracedRequest,
+  type TraceFilter,
+} from '../../protocol/diagnostics.ts';
+import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
@@ -10,13 +20,14 @@ import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/conne
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
-import { nextTurn } from '../common/async/sleep.ts';
+import { nextTurn, waitAtMost } from '../common/async/sleep.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
+import { appendLines, checkCodes, hintsFrom, listFindings } from './findings.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { Signal } from './signal.ts';
@@ -36,6 +47,9 @@ const REBALANCE_TIMEOUT_MS = 15_000;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
 const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
 const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
+/** Guards a failed wait against a broker that is killed while it looks for findings. */
+const EXPLAIN_TIMEOUT_MS = 5_000;
+const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
 /**
@@ -107,6 +121,10 @@ export abstract class EmbeddedClient {
   /** @internal Returns a running broker, whose sandbox is needed to encode messages with a schema. */
   protected abstract runningBroker(): Broker;
   /** @internal */
+  protected abstract runningBrokers(): Broker[];
+  /** @internal */
+  protected abstract readonly diagnostics: TestDiagnostics;
+  /** @internal */
   protected abstract readonly brokerClock: Clock;
   /** @internal The real-time clock, used by code that waits for the brokers. */
   protected abstract readonly wallClock: Clock;
@@ -119,6 +137,13 @@ export abstract class EmbeddedClient {
     this.#gone.abort();
     this.#gone = new AbortController();
     this.#transactions = new Transactions(this.#transactionalId);
+  }
+
+  /** @internal Discards the findings, the trace and what is known about clients, after the data has been deleted. */
+  protected forgetDiagnostics(): void {
+    for (const { diagnostics } of this.runningBrokers()) diagnostics.reset();
+    this.diagnostics.findings.clear();
+    this.diagnostics.trace.clear();
   }
 
   /** Sends any Kafka request without a socket. */
@@ -238,7 +263,9 @@ export abstract class EmbeddedClient {
     return this.waitFor(async () => {
       const found = await this.records(topic);
       if (found.length >= count) return found;
-      throw new Error(`${topic} has ${found.length} of ${count} messages`);
+      throw new Error(
+        [`${topic} has ${found.length} of ${count} messages`, ...hintsFrom(this.clients(), topic)].join('\n'),
+      );
     }, options);
   }
 
@@ -306,6 +333,46 @@ export abstract class EmbeddedClient {
     return run(scenarios, cluster).finally(() => cluster.close());
   }
 
+  /** The likely mistakes in the connected applications. With `cleared`, also those that ended since the last reset. */
+  async findings(options: { readonly cleared?: boolean } = {}): Promise<ApplicationFinding[]> {
+    rejectUnknown('findings', options, ['cleared']);
+    this.openLink();
+    const current = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.findings()));
+    return options.cleared === true ? this.diagnostics.findings.all() : mergeFindings(current.flat());
+  }
+
+  /** Rejects if there has been a warning since the last reset, unless its code is in `ignore`. Notes never count. */
+  async assertNoFindings(options: { readonly ignore?: readonly FindingCode[] } = {}): Promise<void> {
+    rejectUnknown('assertNoFindings', options, ['ignore']);
+    const { ignore = [] } = options;
+    checkCodes(ignore);
+    const all = await this.findings({ cleared: true });
+    const warnings = all.filter(({ status, code }) => status === 'warning' && !ignore.includes(code));
+    if (warnings.length > 0)
+      throw new Error(['the broker has found mistakes in the application', ...listFindings(warnings, 20)].join('\n'));
+  }
+
+  /** The clients that are connected, or were within the last minute. */
+  clients(): ConnectedClient[] {
+    return mergeClients(this.runningBrokers().flatMap(({ diagnostics }) => diagnostics.clients()));
+  }
+
+  /** The latest requests since the last reset, up to 10,000, oldest first. The built-in client's are left out. */
+  trace(filter: TraceFilter = {}): readonly TracedRequest[] {
+    rejectUnknown('trace', filter, TRACE_OPTIONS);
+    return this.diagnostics.trace.read(filter).requests;
+  }
+
+  /** Adds the findings to the error of a wait that has timed out. */
+  async #explain(failure: unknown): Promise<void> {
+    const explaining = Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.suspicions())).then(
+      (found) => appendLines(failure, listFindings(mergeFindings(found.flat()))),
+      // The wait's own error matters more.
+      () => {},
+    );
+    await waitAtMost(this.wallClock, EXPLAIN_TIMEOUT_MS, explaining);
+  }
+
   /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     checkTopicOptions('createTopic', options);
@@ -334,7 +401,7 @@ export abstract class EmbeddedClient {
   /**
    * Calls `callback` repeatedly until it no longer throws, rejects or returns `false`, and resolves to its result. The
    * callback is called immediately, after each change in the broker, and at the polling interval. On timeout, rejects
-   * with the last error. If `options` is a number, it is used as the timeout.
+   * with the last error, followed by any findings. If `options` is a number, it is used as the timeout.
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'number' ? { timeout: options } : options;
@@ -366,6 +433,9 @@ export abstract class EmbeddedClient {
         // Run the callback at most once per event loop turn.
         await Promise.race([nextTurn(this.wallClock), isOver]);
       }
+    } catch (thrown) {
+      if (thrown === failure) await this.#explain(thrown);
+      throw thrown;
     } finally {
       for (const timer of timers) timer.cancel();
       stopWatching();

@@ -1,4 +1,6 @@
 import { resolve } from 'node:path';
+import { FindingLog } from '../broker/diagnostics/finding-log.ts';
+import { TraceLog } from '../broker/diagnostics/trace.ts';
 import { DefaultExecutor } from '../broker/node/default-executor.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { BrokerConfigs } from '../common/config/config-types.ts';
@@ -78,6 +80,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   const faults = new Faults({ clock, disk: () => ports.fs ?? null, ownClientId: OWN_CLIENT_ID });
   const earlierTopics = new EarlierTopics();
   const consumers = new ConnectedConsumers(wallClock, OWN_CLIENT_ID);
+  const diagnostics = { trace: new TraceLog(), findings: new FindingLog(), clock: wallClock };
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);
     return launch({
@@ -99,6 +102,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
         : 'close it, repair the disk, and start a new one with the same directory',
       intercept: inOrder([consumers, faults, earlierTopics]),
       clock,
+      testDiagnostics: diagnostics,
       logger: loggerOf(logger),
       ...ports,
     });
@@ -117,6 +121,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       earlierTopics,
       consumers,
       wallClock,
+      diagnostics,
       cleanUp: setup.cleanUp,
     });
   } catch (error) {

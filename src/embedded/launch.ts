@@ -1,4 +1,5 @@
 import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
+import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Interceptor } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import { Broker } from '../broker/node/broker.ts';
@@ -44,6 +45,7 @@ export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {
   readonly network?: Network;
   readonly logger: Logger;
   readonly intercept: Interceptor;
+  readonly testDiagnostics: TestDiagnostics;
   /** Topics to create before the broker is returned. */
   readonly topics: readonly NewTopic[];
   /** State to apply before the broker is returned. */
@@ -97,6 +99,7 @@ export async function launch({
   ...ports
 }: LaunchOptions): Promise<LaunchedBroker> {
   const { config, warnings } = loadBrokerConfig({
+    defaults: ['samsa.diagnostics=full'],
     set: Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     ...(clusterId === undefined ? {} : { env: { CLUSTER_ID: clusterId } }),
   });

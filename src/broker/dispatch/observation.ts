@@ -2,6 +2,7 @@
  * The one place where client requests are observed, for diagnostics, traces and fault injection. Handlers
  * and coordinators know nothing about observers.
  */
+import type { ClientSummary, RequestOutcome, RequestSummary } from '../../../protocol/diagnostics.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { Connection } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -9,13 +10,7 @@ import { principalName } from '../../common/security/principal.ts';
 import type { Handler } from '../handlers/handler.ts';
 import type { RequestContext } from '../handlers/request-context.ts';
 import { apiName } from './request-stats.ts';
-import {
-  type ClientSummary,
-  type RequestOutcome,
-  type RequestSummary,
-  SummaryBuilder,
-  type TopicNames,
-} from './request-summary.ts';
+import { SummaryBuilder, type TopicNames } from './request-summary.ts';
 
 /**
  * Watches the requests on a broker's listeners and those of its in-process clients. Both methods run on the request
@@ -127,7 +122,10 @@ export class ObservedRequest {
 }
 
 /** An observed request of a known API. */
-export type Exchange<Req extends Message, Res extends Message> = ObservedRequest & {
+type Exchange<Req extends Message, Res extends Message> = ObservedRequest & {
   readonly request: Decoded<Req>;
   readonly response: Encodable<Res> | null;
 };
+
+/** For example `ExchangeOf<typeof PRODUCE>`. */
+export type ExchangeOf<Api extends readonly [Message, Message]> = Exchange<Api[0], Api[1]>;

@@ -3,68 +3,12 @@
  * found through the message schemas, so a new API needs no code here.
  */
 import { CoordinatorType } from '../../../protocol/constants.ts';
+import type { PartitionSummary, RequestSummary } from '../../../protocol/diagnostics.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
-
-/** The sender of a request. It contains no credentials. */
-export interface ClientSummary {
-  /** Unique among the broker's network connections. The IDs of in-process clients start with `local-`. */
-  readonly connectionId: string;
-  /** Empty if the client sent none. */
-  readonly clientId: string;
-  readonly host: string;
-  readonly port: number;
-  readonly listener: string;
-  /** For example `User:alice`. */
-  readonly principal: string;
-  /** From ApiVersions (KIP-511). Both are `unknown` for clients that do not send them, such as kafkajs. */
-  readonly softwareName: string;
-  readonly softwareVersion: string;
-}
-
-export interface PartitionSummary {
-  readonly topic: string;
-  readonly partition: number;
-  /**
-   * The fetch offset, the committed offset, the base offset of an append, or the result of ListOffsets. If an
-   * incremental fetch omits its offset, this is the base offset of the first batch returned. Null if there is none.
-   */
-  readonly offset: number | null;
-  /** The offset after the last record appended or returned. Null if there is none, or if it is sent from a file. */
-  readonly endOffset: number | null;
-  /** The number of records in the produced or returned batches, without transaction markers. 0 if sent from a file. */
-  readonly records: number;
-  /** The size of the produced or returned batches. */
-  readonly bytes: number;
-  readonly error: ErrorName | null;
-}
-
-/** `closed`: the connection is closed instead of responding. A Produce with acks=0 that succeeds is `completed`. */
-export type RequestOutcome = 'pending' | 'completed' | 'closed';
-
-/** A request and, unless it is pending, its response. Plain data, without record contents or credentials. */
-export interface RequestSummary {
-  /** The API name as in Kafka's metrics, such as `Produce`. */
-  readonly api: string;
-  readonly apiVersion: number;
-  readonly correlationId: number;
-  readonly client: ClientSummary;
-  /** Topic IDs are resolved to names. The ID of an unknown topic is omitted. */
-  readonly topics: readonly string[];
-  readonly partitions: readonly PartitionSummary[];
-  /** The first group that the request names. Fetch requests name none. */
-  readonly groupId: string | null;
-  readonly memberId: string | null;
-  readonly transactionalId: string | null;
-  readonly outcome: RequestOutcome;
-  /** The first error in the response, whether of the whole request or of one entry. */
-  readonly error: ErrorName | null;
-  /** Whether the message had more than `MAX_ENTRIES` array elements, of which the rest are not summarized. */
-  readonly isTruncated: boolean;
-}
 
 /** Resolves a topic ID, or returns undefined if no such topic exists. */
 export type TopicNames = (topicId: string) => string | undefined;

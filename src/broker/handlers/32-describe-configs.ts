@@ -33,6 +33,8 @@ export const describeConfigs = handler({
     // Build only one response at a time per connection, because a 40 KB request can produce a 200 MB response and
     // clients can pipeline their requests.
     if (!(await context.responseTurn())) return null;
+    const queried = broker.listenerType === 'broker' ? broker.diagnostics.respondTo(request, context) : undefined;
+    if (queried !== undefined) return { results: [{ ...request.resources[0], configs: await queried }] };
     const results = await describeResources(request, describe, broker.scheduler.slices().begin());
     return { results };
   },

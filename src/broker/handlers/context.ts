@@ -1,4 +1,5 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
+import type { describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
@@ -232,6 +233,13 @@ export interface BrokerContext extends ControllerContext {
     readonly maxBytes: number;
     subscribe(clientInstanceId: string, client: ClientDescription): Promise<InstanceSubscription>;
     push(push: Push, client: ClientDescription): Promise<void>;
+  };
+  readonly diagnostics: {
+    /** Returns undefined unless the request is a query for findings, clients or a trace (ADR 0135). */
+    respondTo(
+      request: Decoded<typeof describeConfigsRequest>,
+      context: RequestContext,
+    ): Promise<ConfigEntry[]> | undefined;
   };
   readonly producerIds: { next(): Promise<number> };
   /**

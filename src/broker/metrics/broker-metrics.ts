@@ -9,6 +9,7 @@ import { gauge, type MetricFamily } from '../../common/metrics/metric-family.ts'
 
 import { clientPushMetrics } from './client-push-metrics.ts';
 import { clusterMetrics, quorumMetrics } from './cluster-metrics.ts';
+import { findingMetrics } from './finding-metrics.ts';
 import { groupMetrics } from './group-metrics.ts';
 import { logMetrics, producerMetrics } from './log-metrics.ts';
 import { mirrorMetrics } from './mirror-metrics.ts';
@@ -49,6 +50,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await transactionMetrics(parts)),
     ...(await shareCoordinatorMetrics(parts)),
     ...schedulerMetrics(parts),
+    ...findingMetrics(parts),
     ...(await clientPushMetrics(parts)),
   ];
 }

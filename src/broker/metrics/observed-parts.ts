@@ -1,3 +1,4 @@
+import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -47,6 +48,7 @@ export interface ObservedNode {
 export interface ObservedParts extends ObservedNode {
   readonly clock: Clock;
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
+  readonly diagnostics: { latestFindings(): readonly ApplicationFinding[] };
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly scrub: Pick<Scrub, 'scrubbedBytes'>;

@@ -27,4 +27,5 @@ export interface ConnectionPorts {
   readonly warnings: RepeatedWarnings;
   /** A hint for HTTP clients that connect to a Kafka listener by mistake. */
   readonly whereHttpIs: string;
+  readonly onTlsMismatch: (listener: string, clientHost: string, listenerHasTls: boolean) => void;
 }

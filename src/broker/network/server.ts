@@ -76,6 +76,8 @@ export interface ListenerConnections {
 
 /** Listens for connections, accepts them within the limits, and closes idle ones. */
 export class SocketServer {
+  /** Notified when a client and a listener disagree on whether to use TLS. */
+  onTlsMismatch: ConnectionPorts['onTlsMismatch'] = () => {};
   readonly #options: SocketServerOptions;
   readonly #ports: ConnectionPorts;
   /** The ports that are open for each listener, keyed by listener name. */
@@ -126,6 +128,7 @@ export class SocketServer {
       logger,
       warnings: new RepeatedWarnings(clock),
       whereHttpIs,
+      onTlsMismatch: (...mismatch) => this.onTlsMismatch(...mismatch),
       memory: new RequestMemory(memoryOptions),
       nodeMemory: new RequestMemory(memoryOptions),
       unauthenticatedMemory: new RequestMemory({
@@ -346,7 +349,8 @@ export class SocketServer {
         };
         this.#serve(secured, new SocketConnection(open, listener, this.#accepted++, this.#ports, certificate));
       },
-      failed: (reason) => {
+      failed: (reason, isPlaintextClient) => {
+        if (isPlaintextClient) this.onTlsMismatch(listener.name, ip, true);
         this.#handshakes--;
         this.#byListener.get(listener.name)!.failedHandshakes++;
         this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {

@@ -283,6 +283,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       const listener = { name: this.listenerName, securityProtocol: this.securityProtocol };
       logger.warn({ connection: this.id, leftOut }, mismatch(protocol, listener, whereHttpIs));
     });
+    if (protocol === 'TLS') this.#ports.onTlsMismatch(this.listenerName, this.clientHost, false);
     const refusal = refusalFor(protocol, whereHttpIs);
     this.#end(refusal === null ? [] : [refusal]);
   }

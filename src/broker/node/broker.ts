@@ -12,6 +12,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { ConfigFollower } from '../config/config-followers.ts';
+import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import { dataSafetyProblems } from '../health/data-safety.ts';
@@ -47,6 +48,7 @@ export class Broker {
   readonly certificates: Pick<CertificateExpiry, 'track'>;
   /** The partitions on this broker. */
   readonly replicas: ReplicaManager;
+  readonly diagnostics: Pick<Diagnostics, 'findings' | 'suspicions' | 'clients' | 'reset'>;
   readonly scheduler: Scheduler;
   readonly executor: Executor;
   readonly sandbox: Sandbox;
@@ -64,6 +66,7 @@ export class Broker {
     this.quotas = parts.quotas;
     this.certificates = parts.certificates;
     this.replicas = parts.replicas;
+    this.diagnostics = opened.diagnostics;
     this.scheduler = parts.scheduler;
     this.executor = node.ports.executor;
     this.sandbox = parts.sandbox;
@@ -107,6 +110,7 @@ export class Broker {
     const topics = await metadata.controller.write((state, ports) => resetMetadata(state, ports.config));
     await metadata.caughtUp();
     quotas.reset();
+    this.diagnostics.reset();
     this.#opened.localClients.throttles.clear();
     return topics;
   }
@@ -144,11 +148,11 @@ export class Broker {
   /** The broker's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
     const { brokerMetrics } = await import('../metrics/broker-metrics.ts');
-    const { node, parts, apis } = this.#opened;
+    const { node, parts, apis, diagnostics } = this.#opened;
     const { stats, sockets, controllers, loopWatch } = node;
     const logins = [...controllers.logins, ...apis.logins];
     const loopHolds = loopWatch?.holds ?? new Map();
-    return brokerMetrics({ ...parts, stats, loopHolds, sockets, logins, slices: this.scheduler.slices() });
+    return brokerMetrics({ ...parts, stats, loopHolds, sockets, logins, diagnostics, slices: this.scheduler.slices() });
   }
 
   /** Problems that impair the broker, each with advice on how to fix it. */

@@ -165,6 +165,7 @@ export interface BrokerParts extends NodeParts {
   readonly topics: TopicCreation;
   readonly checkListenerConfigs: BrokerContext['checkListenerConfigs'];
   readonly channel: ControllerChannel;
+  readonly diagnostics: BrokerContext['diagnostics'];
 }
 
 /** The broker components used by the handlers of its listeners. */

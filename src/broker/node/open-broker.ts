@@ -16,6 +16,7 @@ import { ConfigFollowers } from '../config/config-followers.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { warningsAboutAltered } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
+import type { TestDiagnostics } from '../diagnostics/diagnostics.ts';
 import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
 import type { Interceptor } from '../dispatch/dispatcher.ts';
 import { LocalClients } from '../dispatch/local-clients.ts';
@@ -38,6 +39,7 @@ import { BrokerMetadata } from './broker-metadata.ts';
 import { advertisedEndpoints } from './listeners.ts';
 import { brokerApis, type NodeApis } from './node-apis.ts';
 import { openCoordinators } from './open-coordinators.ts';
+import { openDiagnostics } from './open-diagnostics.ts';
 import { openFetchers } from './open-fetchers.ts';
 import { brokerLife, type ClusterMember } from './open-metadata.ts';
 import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
@@ -51,6 +53,8 @@ export interface BrokerOptions extends NodeOptions {
   readonly intercept?: Interceptor | undefined;
   /** Notified of each client request and its outcome. */
   readonly observers?: readonly RequestObserver[] | undefined;
+  /** For embedded brokers: where to record every request and finding. */
+  readonly testDiagnostics?: TestDiagnostics | undefined;
   /** Receives tracing spans from the Kafka clients that run inside this process. */
   readonly tracing?: Tracing | undefined;
   /**
@@ -68,27 +72,37 @@ type Parts = Awaited<ReturnType<typeof openParts>>;
  * them in reverse order at shutdown.
  */
 export async function openBroker(
-  { intercept, observers = [], tracing, makeTier, ...options }: BrokerOptions,
+  { intercept, observers = [], testDiagnostics, tracing, makeTier, ...options }: BrokerOptions,
   running: RunningParts,
 ) {
   if (!options.config.roles.broker)
     throw new ConfigError('process.roles must include broker to start this node as a broker.');
   const node = await openNode(options, running);
   const parts = await openParts(node, makeTier, running);
-  const apis = await brokerApis(parts, node, observers, intercept);
+  const diagnostics = openDiagnostics(node, parts, (client) => localClients.open(client), testDiagnostics, running);
+  const watching = options.config.samsaDiagnostics === 'off' ? observers : [diagnostics, ...observers];
+  const apis = await brokerApis({ ...parts, diagnostics }, node, watching, intercept);
   await register(node, parts, running);
   await applyMetadata(node, parts, running);
   const fetchers = openFetchers(node.ports, parts);
   running.add('fetchers', () => fetchers.close());
   parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
-  const localClients = openLocalClients(node.ports, parts, apis, tracing);
+  const localClients: LocalClients = openLocalClients(node.ports, parts, apis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
   await node.unlessAborted(parts.life.unfence());
   startServing(node, parts, apis);
   parts.mirrorWatch.start(parts.configFollowers, running);
   await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
-  return { node, parts, apis, localClients, running, readyMs: node.ports.clock.monotonic() - node.startedMs };
+  return {
+    node,
+    parts,
+    apis,
+    localClients,
+    diagnostics,
+    running,
+    readyMs: node.ports.clock.monotonic() - node.startedMs,
+  };
 }
 
 /** Opens all the components that the request handlers use. */

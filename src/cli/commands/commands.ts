@@ -38,13 +38,31 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addBackupCommands(program, run);
   addProduceCommand(program, run);
   addConsumeCommands(program, run);
+  addTraceCommands(program, run);
   withClientOptions(program.command('doctor'))
-    .description('find out why a client cannot connect')
+    .description('find out why a client cannot connect, or what is wrong with an application')
     .argument('[host:port]', "the client's bootstrap address (default: the value of -b)")
     .action(async (address: string | undefined, flags: ClientFlags) => {
       const { doctor } = await import('./actions.ts');
       host.done(await doctor(address, flags, host.environment()));
     });
+}
+
+function addTraceCommands(program: Command, run: Run): void {
+  withClientOptions(program.command('clients'))
+    .description('list the connected clients, with their topics, groups and errors')
+    .action(run((actions) => actions.listClients));
+  withClientOptions(program.command('trace'))
+    .description('print requests and their responses as they happen')
+    .option('--client <id>', 'only the requests of this client ID')
+    .option('-t, --topic <topic>', 'only requests that name this topic')
+    .option('-G, --group <id>', 'only requests that name this group')
+    .option('--api <name>', 'only this API, such as Produce')
+    .option('-a, --all', 'include heartbeats and empty fetches')
+    .option('-v, --verbose', 'print the decoded requests and responses')
+    .option('-c, --count <n>', 'exit after this many requests', integer)
+    .option('--duration <time>', 'exit after this long', '10m')
+    .action(run((actions) => actions.trace));
 }
 
 function addTopicCommands(program: Command, run: Run): void {

@@ -4,6 +4,7 @@
  */
 
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
@@ -27,6 +28,7 @@ import { BrokerConnection, type ClientPorts } from '../../client/broker-connecti
 import type { Address, ClientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
+import { applicationFindings } from '../../client/diagnostics.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -42,7 +44,7 @@ export async function* diagnose(
   address: Address,
   config: ClientConfig,
   ports: DiagnosisPorts,
-): AsyncGenerator<Finding, void> {
+): AsyncGenerator<Finding | ApplicationFinding, void> {
   const addresses = yield* resolve(address, ports);
   if (addresses.length === 0) return;
   if (!(yield* reach(address, config, ports))) return;
@@ -123,7 +125,7 @@ async function* examineCluster(
   connection: BrokerConnection,
   config: ClientConfig,
   ports: DiagnosisPorts,
-): AsyncGenerator<Finding, void> {
+): AsyncGenerator<Finding | ApplicationFinding, void> {
   if (connection.versionOf(produceRequest) === undefined) {
     yield {
       status: 'problem',
@@ -178,6 +180,7 @@ async function* examineCluster(
     if (brokers.length === 1 && reachable.size === 1 && !isReplicated) {
       yield* await durabilityFindings(cluster, brokers[0]!.nodeId, TIMEOUT_MS);
     }
+    yield* await applicationFindings(cluster, reachable);
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
     const quorum = await quorumOrReason(cluster, { live, registered: live }, TIMEOUT_MS);

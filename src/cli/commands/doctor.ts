@@ -1,5 +1,6 @@
-/** `samsa doctor HOST:PORT`: diagnoses why a client cannot connect and suggests a fix. */
+/** `samsa doctor HOST:PORT`: diagnoses connections, the cluster and its applications, and suggests fixes. */
 
+import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import type { Finding } from '../../admin/health/finding.ts';
 import { ClientConfigError, parseAddress } from '../../client/client-config.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
@@ -22,7 +23,7 @@ export async function doctor(
   environment: ClientEnvironment,
 ): Promise<number> {
   const output = new Output(environment.stdout, flags.json === true);
-  const findings: Finding[] = [];
+  const findings: (Finding | ApplicationFinding)[] = [];
   try {
     const config = await loadClientConfig(flags, environment.env);
     const address = addressText === undefined ? config.bootstrapServers[0]! : parseAddress(addressText);

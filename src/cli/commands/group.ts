@@ -2,6 +2,7 @@
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
+import { applicationFindings } from '../../client/diagnostics.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
@@ -47,11 +48,15 @@ export async function describeGroups(session: Session, groupIds: readonly string
     }));
     const { type, state, epoch, assignor, members } = group;
     const queue = type === 'share' ? await describeQueue(cluster, groupId) : undefined;
-    described.push({ group: groupId, type, state, epoch, assignor, members, offsets, queue });
+    // Findings about a group come from its coordinator.
+    const findings = (await applicationFindings(cluster, [group.coordinator])).filter(
+      (each) => each.groupId === groupId,
+    );
+    described.push({ group: groupId, type, state, epoch, assignor, members, offsets, queue, findings });
   }
   output.json(described);
   if (output.isJson) return;
-  for (const { group, type, state, epoch, members, offsets, queue } of described) {
+  for (const { group, type, state, epoch, members, offsets, queue, findings } of described) {
     const facts = [type, state, ...(epoch === null ? [] : [`epoch ${epoch}`]), count(members.length, 'member')];
     output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
     if (queue !== undefined && offsets.length > 0) printQueue(output, queue);
@@ -59,6 +64,8 @@ export async function describeGroups(session: Session, groupIds: readonly string
       output.table(offsets, ['topic', 'partition', 'offset', 'end', 'lag', 'member', 'host']);
     } else output.line('  no offsets');
     if (members.length > 0) printMembers(output, members);
+    if (findings.length > 0) output.line();
+    for (const finding of findings) output.finding(finding);
   }
 }
 

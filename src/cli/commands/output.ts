@@ -1,5 +1,7 @@
 /** Prints results as aligned columns (coloured on a terminal) or as JSON. Control characters are escaped. */
+
 import { styleText } from 'node:util';
+import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import type { Finding } from '../../admin/health/finding.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
@@ -15,7 +17,7 @@ export type Cell = string | number | boolean | null;
 export type Row = Readonly<Record<string, Cell>>;
 type Style = Parameters<typeof styleText>[0];
 
-const MARKS = { ok: ['green', '✓'], warning: ['yellow', '!'], problem: ['red', '✗'] } as const;
+const MARKS = { ok: ['green', '✓'], note: ['cyan', 'i'], warning: ['yellow', '!'], problem: ['red', '✗'] } as const;
 
 export class Output {
   readonly isJson: boolean;
@@ -47,10 +49,11 @@ export class Output {
    * Prints a diagnostic finding with its status symbol and advice, except in JSON mode. A finding that is a consequence
    * of another one is indented.
    */
-  finding({ status, text, advice, isConsequence }: Finding): void {
+  finding(finding: Finding | ApplicationFinding): void {
+    const { status, text, advice } = finding;
     const [color, mark] = MARKS[status];
-    const indent = isConsequence === true ? '    ' : '';
-    this.line(`${indent}${this.style(color, mark)} ${text}`);
+    const indent = 'isConsequence' in finding && finding.isConsequence === true ? '    ' : '';
+    this.line(`${indent}${this.style(color, mark)} ${text}${'code' in finding ? ` [${finding.code}]` : ''}`);
     if (advice !== undefined) this.line(`${indent}  → ${advice}`);
   }
 

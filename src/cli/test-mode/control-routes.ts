@@ -1,5 +1,7 @@
 /** The routes of the control interface (docs/test-mode.md). Each one calls a method of the embedded API. */
+
 import { codec, decodeWhole } from '../../../protocol/codec.ts';
+import type { FindingCode } from '../../../protocol/diagnostics.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
@@ -54,6 +56,7 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
     }),
     ...faultRoutes(target, faults),
     ...scenarioRoutes(target),
+    ...diagnosticsRoutes(target),
     ...topicRoutes(target),
     ...recordRoutes(target),
     route('GET /groups/{group}/offsets', [], async (request) => ({
@@ -194,6 +197,35 @@ function scenarioRoutes(target: Target): Route[] {
     route('POST /producers/{transactionalId}/fence', [], (request) =>
       target.fenceProducer(request.string('transactionalId')),
     ),
+  ];
+}
+
+function diagnosticsRoutes(target: Target): Route[] {
+  const flagIn = (request: Fields) => (name: string) => request.oneOf(name, ['true', 'false']) === 'true';
+  return [
+    route('GET /findings', ['cleared'], async (request) => ({
+      findings: await target.findings(request.optional({ cleared: flagIn(request) })),
+    })),
+    route('POST /findings/verify', ['ignore'], async (request) => {
+      // The cast is safe because `assertNoFindings` validates the codes.
+      const ignore = (request.values.ignore ?? []) as FindingCode[];
+      await target.assertNoFindings({ ignore }).catch((cause: Error) => {
+        throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
+      });
+    }),
+    route('GET /clients', [], () => ({ clients: target.clients() })),
+    route('GET /trace', ['after', 'clientId', 'topic', 'groupId', 'api', 'skipsIdle'], (request) => {
+      const text = (name: string): string => request.string(name);
+      const filter = request.optional({
+        after: (name) => request.integer(name),
+        skipsIdle: flagIn(request),
+        clientId: text,
+        topic: text,
+        groupId: text,
+        api: text,
+      });
+      return { requests: target.trace(filter) };
+    }),
   ];
 }
 

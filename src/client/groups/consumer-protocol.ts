@@ -58,6 +58,16 @@ export function readAssignment(bytes: Buffer): TopicPartition[] {
   );
 }
 
+/** Treats an invalid assignment as empty, since a group leader can send arbitrary bytes. */
+export function readableAssignment(bytes: Buffer): TopicPartition[] {
+  try {
+    return readAssignment(bytes);
+  } catch (failure) {
+    if (failure instanceof DecodeError) return [];
+    throw failure;
+  }
+}
+
 function write<M extends Message>(message: M, value: Encodable<M>): Buffer {
   const prefix = Buffer.alloc(2);
   prefix.writeInt16BE(VERSION);

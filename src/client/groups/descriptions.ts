@@ -13,10 +13,9 @@ import {
 } from '../../../protocol/schema/89-streams-group-describe.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf } from '../errors.ts';
-import { readAssignment, readSubscription } from './consumer-protocol.ts';
+import { readableAssignment, readSubscription } from './consumer-protocol.ts';
 
 /** A streams member's task IDs in Kafka Streams notation: `0_3` is partition 3 of subtopology 0. */
 export interface Tasks {
@@ -128,16 +127,6 @@ async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Desc
     }));
     return { ...commonFields(group), epoch: null, assignor: group.protocolData, members };
   });
-}
-
-/** Treats an invalid assignment as empty, since a group leader can send arbitrary bytes. */
-function readableAssignment(bytes: Buffer): TopicPartition[] {
-  try {
-    return readAssignment(bytes);
-  } catch (failure) {
-    if (failure instanceof DecodeError) return [];
-    throw failure;
-  }
 }
 
 async function consumerGroups(link: BrokerLink, groupIds: string[]): Promise<Described[]> {

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { TestDiagnostics } from '../../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -57,6 +58,7 @@ export interface ClusterParts {
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
   readonly consumers: ConnectedConsumers;
+  readonly diagnostics: TestDiagnostics;
   readonly losesWrites: boolean;
   /** Call this whenever a broker's state changes. */
   readonly changed: () => void;
@@ -240,6 +242,7 @@ export class ClusterNode implements ClusterBroker {
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
       intercept: inOrder([consumers, faults, this.faults, earlierTopics]),
+      testDiagnostics: this.#parts.diagnostics,
       topics: [],
       ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',

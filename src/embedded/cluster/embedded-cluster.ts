@@ -1,4 +1,5 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { TestDiagnostics } from '../../broker/diagnostics/diagnostics.ts';
 import type { MetadataImage } from '../../broker/metadata/image/image.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import { clientConfig, parseAddress } from '../../client/client-config.ts';
@@ -68,6 +69,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   protected readonly brokerClock: Clock;
   /** @internal */
   protected readonly wallClock: Clock;
+  /** @internal */
+  protected readonly diagnostics: TestDiagnostics;
   readonly #parts: EmbeddedClusterParts;
   readonly #link: ClusterLink;
   readonly #isolated = new Set<ClusterNode>();
@@ -92,6 +95,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.faults = parts.faults;
     this.clock = parts.testClock;
     this.brokerClock = parts.testClock;
+    this.diagnostics = parts.diagnostics;
     // Use the brokers' clock, so that `leaderOf` does not time out during a failover on a slow machine.
     this.wallClock = parts.nodeClock;
     const config = {
@@ -133,6 +137,11 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   /** @internal */
   protected runningBroker(): Broker {
     return this.#firstRunning.broker;
+  }
+
+  /** @internal */
+  protected runningBrokers(): Broker[] {
+    return this.#parts.nodes.filter(({ isRunning }) => isRunning).map(({ broker }) => broker);
   }
 
   /** @internal */
@@ -286,6 +295,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     // Wait until all brokers have the new metadata. Otherwise a broker could still report the records of a deleted
     // topic, and the init state's records would not be written.
     await this.#awaitMetadataSync();
+    this.forgetDiagnostics();
   }
 
   async #applyInit(node: ClusterNode): Promise<void> {

@@ -1,3 +1,5 @@
+import { FindingLog } from '../../broker/diagnostics/finding-log.ts';
+import { TraceLog } from '../../broker/diagnostics/trace.ts';
 import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
 import type { BrokerConfigs } from '../../common/config/config-types.ts';
 import { AdjustableClock } from '../../common/platform/adjustable-clock.ts';
@@ -68,6 +70,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     earlierTopics: new EarlierTopics(),
     consumers: new ConnectedConsumers(clock, OWN_CLIENT_ID),
     clock,
+    diagnostics: { trace: new TraceLog(), findings: new FindingLog() },
     nodeClock,
     testClock,
     defersHttp: options.defersHttp ?? false,

@@ -1,8 +1,9 @@
 /** Decides which requests a fault selects, and explains why it has selected none. */
+
+import type { RequestSummary } from '../../../protocol/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';
-import type { RequestSummary } from '../../broker/dispatch/request-summary.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
 import type { FaultTarget } from './fault.ts';
 

@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
-import type { Finding } from '../../../src/admin/health/finding.ts';
 import { CertificateExpiry } from '../../../src/broker/security/certificate-expiry.ts';
 import { diagnose } from '../../../src/cli/commands/diagnosis.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
@@ -83,7 +82,7 @@ test('metrics, cluster health and samsa doctor report certificate expiry for the
   ]);
   expect(samples[0]!.value).toBe(Date.parse(new X509Certificate(ssl.cert).validTo) / 1000);
   const { findings } = await clusterHealth(broker.localClient().cluster, NEVER_MS);
-  const diagnosed: Finding[] = [];
+  const diagnosed: object[] = [];
   const config = clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${port}`]]), () => '');
   const ports = { clock: new StoppedClock(), network: nodeNetwork, random: systemRandom };
   for await (const finding of diagnose({ host: '127.0.0.1', port }, config, ports)) diagnosed.push(finding);

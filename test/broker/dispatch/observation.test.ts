@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import type { RequestSummary } from '../../../protocol/diagnostics.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { RequestObserver } from '../../../src/broker/dispatch/observation.ts';
-import type { RequestSummary } from '../../../src/broker/dispatch/request-summary.ts';
 import * as apis from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 

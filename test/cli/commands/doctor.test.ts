@@ -31,7 +31,7 @@ async function diagnosed(address: Address, lookup: (host: string) => Promise<str
   const findings: Finding[] = [];
   const ports = { clock: new SystemClock(), random: systemRandom, network: { ...nodeNetwork, lookup } };
   const config = clientConfig(new Map(), () => '');
-  for await (const finding of diagnose(address, config, ports)) findings.push(finding);
+  for await (const finding of diagnose(address, config, ports)) if (!('code' in finding)) findings.push(finding);
   return findings;
 }
 

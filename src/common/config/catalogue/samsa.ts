@@ -251,6 +251,14 @@ export const samsaKeys = {
     valid: '[1,...]',
     description: 'The memory limit for groups, committed offsets and transactional IDs.',
   },
+  'samsa.diagnostics': {
+    type: 'STRING',
+    default: 'basic',
+    importance: 'MEDIUM',
+    valid: '[off, basic, full]',
+    description:
+      'How the broker looks for mistakes in applications. `basic` examines them when asked. `full` also logs findings as they appear, and samples records for their keys and schema IDs; plain `samsa` and test brokers use it.',
+  },
   'samsa.fetch.max.in.flight.bytes': {
     type: 'INT',
     default: '134217728',
@@ -264,6 +272,13 @@ export const samsaKeys = {
     importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum time a fetch request may wait. It caps the fetch.max.wait.ms that clients send.',
+  },
+  'samsa.group.remove.disconnected.members': {
+    type: 'BOOLEAN',
+    default: 'false',
+    importance: 'LOW',
+    description:
+      'Whether to remove a dynamic group member whose connections have closed as soon as another wants to join, instead of after its session timeout. Plain `samsa` turns it on. It has no effect if `samsa.diagnostics` is `off`.',
   },
   'samsa.log.check.compressed.records': {
     type: 'BOOLEAN',

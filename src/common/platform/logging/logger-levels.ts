@@ -46,6 +46,11 @@ export class LoggerLevels {
     return new Map([...this.#thresholds.keys()].sort().map((name) => [name, this.#levelOf(name)]));
   }
 
+  /** The level that has been set for exactly this logger, if any. */
+  ownLevel(name: string): LogLevelName | undefined {
+    return this.#own.get(name);
+  }
+
   has(name: string): boolean {
     return this.#thresholds.has(name);
   }

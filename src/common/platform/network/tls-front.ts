@@ -52,7 +52,7 @@ export interface Handshake {
    */
   done(socket: TLSSocket, certificate: Buffer | undefined): void;
   /** Called if the handshake fails and the connection is closed. It is called at most once, and never after `done`. */
-  failed(reason: string): void;
+  failed(reason: string, isPlaintextClient: boolean): void;
 }
 
 interface Pending extends Handshake {
@@ -167,7 +167,7 @@ export class TlsFront {
   #fail(pending: Pending, reason: string): void {
     if (this.#pending.get(pending.key) !== pending) return;
     this.#forget(pending);
-    pending.failed(reason);
+    pending.failed(reason, reason === NOT_TLS);
   }
 
   #forget({ key, timer }: Pending): void {
@@ -216,9 +216,12 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
+/** The reason for a failed handshake with a plaintext client. */
+const NOT_TLS =
+  'the client does not speak TLS; a Kafka client needs security.protocol=SSL, or SASL_SSL if it uses SASL';
+
 const REASONS: Readonly<Record<string, string>> = {
-  ERR_SSL_WRONG_VERSION_NUMBER:
-    'the client does not speak TLS; a Kafka client needs security.protocol=SSL, or SASL_SSL if it uses SASL',
+  ERR_SSL_WRONG_VERSION_NUMBER: NOT_TLS,
   ERR_SSL_HTTP_REQUEST: 'the client speaks HTTP, and this is a Kafka listener',
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'the client presented no certificate, and ssl.client.auth is required',
   ERR_SSL_NO_SHARED_CIPHER: 'client and broker have no cipher suite in common',

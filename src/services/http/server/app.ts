@@ -12,6 +12,7 @@ import { queueRoutes } from '../queues/queue-routes.ts';
 import { aclRoutes } from '../routes/admin/acls.ts';
 import { clusterRoutes } from '../routes/admin/cluster.ts';
 import { configRoutes } from '../routes/admin/configs.ts';
+import { diagnosticsRoutes } from '../routes/admin/diagnostics.ts';
 import { longOperationRoutes } from '../routes/admin/long-operations.ts';
 import { partitionRoutes } from '../routes/admin/partitions.ts';
 import { shortOperationRoutes } from '../routes/admin/short-operations.ts';
@@ -92,6 +93,7 @@ function topicApis(app: FastifyInstance, context: HttpContext): void {
 
 function adminApis(app: FastifyInstance, context: HttpContext, brokerOptions: BrokerRouteOptions): void {
   clusterRoutes(app, context, brokerOptions);
+  diagnosticsRoutes(app, context);
   longOperationRoutes(app, context);
   shortOperationRoutes(app, context, brokerOptions);
   configRoutes(app, context);

@@ -1,0 +1,96 @@
+/**
+ * Correct applications in all three libraries run on a cluster while their instances and the brokers are restarted in
+ * turn. There must be no warning. `--minutes N` sets the duration.
+ */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { root } from '../../scripts/bootstrap.mjs';
+import { leave, step } from '../support/scenarios.mjs';
+import { LIBRARIES, startActors } from './actors.mjs';
+
+const INSTANCES = 3;
+/** Much faster than any deployment, to provoke the rebalance and poison pill detectors. */
+const INSTANCE_RESTART_MS = 4000;
+const BROKER_RESTART_MS = 20_000;
+
+const { minutes } = parseArgs({ options: { minutes: { type: 'string', default: '30' } } }).values;
+const args = ['start', '--test', '--brokers', '3', '--set', 'samsa.fetch.max.wait.ms=500'];
+const samsa = spawn(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...args], {
+  stdio: ['pipe', 'pipe', 'ignore'],
+});
+const [ready] = await once(createInterface({ input: samsa.stdout }), 'line');
+const { bootstrapServers: address, controlUrl } = JSON.parse(ready);
+
+async function control(method, path, body) {
+  const init = body && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const response = await fetch(`${controlUrl}${path}`, { method, ...init });
+  assert.ok(response.ok, `${method} ${path}: ${response.status}`);
+  return response.status === 204 ? undefined : response.json();
+}
+
+async function runApplication(actors, library, protocol, endMs) {
+  const name = `${library}.${protocol}`;
+  await control('POST', '/topics', { name, numPartitions: 6 });
+  const producing = {
+    do: 'produce',
+    id: `${name}.producer`,
+    address,
+    topic: name,
+    isKeyed: true,
+    pauseMs: 200,
+    count: 1e6,
+  };
+  if (protocol === 'consumer') producing.transaction = name;
+  let producer = actors.start(producing);
+  const consuming = (at) => ({ do: 'consume', id: `${name}-${at}`, address, group: name, topics: name, protocol });
+  const instances = Array.from({ length: INSTANCES }, (_, at) => actors.start(consuming(at)));
+  let [restarts, records] = [0, 0];
+  for (; performance.now() < endMs; restarts++) {
+    await sleep(INSTANCE_RESTART_MS);
+    const at = restarts % INSTANCES;
+    await instances[at].stop();
+    records += instances[at].count('record');
+    instances[at] = actors.start(consuming(at));
+    if (at > 0) continue;
+    await producer.stop();
+    producer = actors.start(producing);
+  }
+  assert.ok(records > 0, `${name} has received nothing`);
+  console.log(`# ${name}: ${restarts} restarts, ${records} records`);
+}
+
+const libraries = Object.keys(LIBRARIES);
+const processes = await Promise.all(libraries.map(startActors));
+try {
+  await step(`${minutes} minutes of rolling restarts cause no warning`, async () => {
+    const endMs = performance.now() + Number(minutes) * 60_000;
+    const restartBrokers = async () => {
+      for (let turn = 0; performance.now() + BROKER_RESTART_MS < endMs; turn++) {
+        await sleep(BROKER_RESTART_MS);
+        await control('POST', `/brokers/${1 + (turn % 3)}/restart`);
+      }
+    };
+    const applications = libraries.flatMap((library, at) =>
+      LIBRARIES[library].protocols.map((protocol) => runApplication(processes[at], library, protocol, endMs)),
+    );
+    await Promise.all([restartBrokers(), ...applications]);
+    const { findings } = await control('GET', '/findings?cleared=true');
+    for (const { status, code, text } of findings) console.log(`# ${status} ${code}: ${text}`);
+    assert.deepEqual(
+      findings.filter(({ status }) => status === 'warning'),
+      [],
+    );
+  });
+} catch {
+  process.exitCode = 1;
+} finally {
+  await Promise.all(processes.map((actors) => actors.kill()));
+  samsa.kill('SIGKILL');
+  await once(samsa, 'exit');
+}
+leave();

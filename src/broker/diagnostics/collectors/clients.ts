@@ -1,0 +1,193 @@
+/** Who is connected. Memory is proportional to the open connections, plus a fixed number of departed clients. */
+import type { ClientError, ConnectedClient } from '../../../../protocol/diagnostics.ts';
+import type { ErrorName } from '../../../../protocol/errors.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import type { Connection } from '../../../common/net/connection.ts';
+import { type Principal, principalName } from '../../../common/security/principal.ts';
+import type { ObservedRequest } from '../../dispatch/observation.ts';
+import { RECENT_MS } from '../evidence.ts';
+import { libraryOf, recognizeKafkajs, type Sender } from '../libraries.ts';
+import { MAX_NAME_CHARS, recent, shortened } from './recent.ts';
+
+const MAX_DEPARTED = 500;
+/** Per client and list. */
+const MAX_NAMES = 50;
+const MAX_ERRORS = 5;
+const ERROR_MS = 5 * 60_000;
+const RATE_WINDOW_MS = 10_000;
+
+/** The connections that share a client ID, library, principal and host. */
+export class Client {
+  readonly key: string;
+  readonly sender: Sender;
+  readonly principal: string;
+  readonly links = new Set<Link>();
+  readonly produces = new Set<string>();
+  readonly consumes = new Set<string>();
+  readonly groups = new Set<string>();
+  errors: ClientError[] = [];
+  lastMs: number;
+  /** Requests are counted in two consecutive windows. */
+  #earlier: { readonly startMs: number; readonly requests: number };
+  #windowStartMs: number;
+  #requests = 0;
+
+  constructor(key: string, sender: Sender, principal: string, nowMs: number) {
+    this.key = key;
+    this.sender = sender;
+    this.principal = principal;
+    this.lastMs = nowMs;
+    this.#windowStartMs = nowMs;
+    this.#earlier = { startMs: nowMs, requests: 0 };
+  }
+
+  requested(nowMs: number): void {
+    this.lastMs = nowMs;
+    this.#advance(nowMs);
+    this.#requests++;
+  }
+
+  requestsPerSecond(nowMs: number): number {
+    this.#advance(nowMs);
+    return (1000 * (this.#earlier.requests + this.#requests)) / Math.max(1000, nowMs - this.#earlier.startMs);
+  }
+
+  #advance(nowMs: number): void {
+    if (nowMs - this.#windowStartMs < RATE_WINDOW_MS) return;
+    const isAdjacent = nowMs - this.#windowStartMs < 2 * RATE_WINDOW_MS;
+    this.#earlier = isAdjacent
+      ? { startMs: this.#windowStartMs, requests: this.#requests }
+      : { startMs: nowMs - RATE_WINDOW_MS, requests: 0 };
+    this.#windowStartMs = nowMs;
+    this.#requests = 0;
+  }
+
+  uses(list: Set<string>, name: string): void {
+    if (list.size < MAX_NAMES && name !== '' && name.length <= MAX_NAME_CHARS) list.add(name);
+  }
+
+  failed(api: string, error: ErrorName, timestampMs: number): void {
+    const known = this.errors.find((each) => each.api === api && each.error === error);
+    const latest = { api, error, count: (known?.count ?? 0) + 1, timestampMs };
+    this.errors = [latest, ...this.errors.filter((each) => each !== known)].slice(0, MAX_ERRORS);
+  }
+}
+
+/** A connection of a client. Collectors key their state by it. */
+export interface Link {
+  readonly client: Client;
+  readonly connection: Connection;
+  /** As the latest request had them. If either changes, the connection gets a new link. */
+  readonly clientId: string;
+  readonly principal: Principal;
+  /** The group whose coordinator was last looked up on this connection. */
+  groupId: string | null;
+  requests: number;
+  /** Whether it has produced or fetched. */
+  hasWorked: boolean;
+  isClosed: boolean;
+  readonly unsubscribe: () => void;
+}
+
+export class ClientTable {
+  readonly #links = new WeakMap<Connection, Link>();
+  readonly #connected = new Map<string, Client>();
+  readonly #departed = recent<string, Client>(MAX_DEPARTED);
+  readonly #onClosed: (link: Link) => void;
+
+  constructor(onClosed: (link: Link) => void) {
+    this.#onClosed = onClosed;
+  }
+
+  /** Returns undefined for a connection that closed before its first request completed. */
+  linkOf({ connection, context }: ObservedRequest, nowMs: number): Link | undefined {
+    const known = this.#links.get(connection);
+    const { clientId, principal, session } = context;
+    if (known?.clientId === clientId && known.principal === principal) return known;
+    if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal))
+      return known;
+    if (known !== undefined) this.#close(known);
+    if (connection.isClosed) return undefined;
+    const sender = senderOf(clientId, connection.clientHost, session);
+    const user = shortened(principalName(principal));
+    const key = JSON.stringify([sender.clientId, sender.host, user, session.softwareName.slice(0, 80), sender.library]);
+    const client = getOrInsert(
+      this.#connected,
+      key,
+      () => this.#departed.get(key) ?? new Client(key, sender, user, nowMs),
+    );
+    this.#departed.delete(key);
+    const unsubscribe = connection.onClose(() => this.#close(link));
+    const link: Link = {
+      client,
+      connection,
+      clientId,
+      principal,
+      groupId: null,
+      requests: 0,
+      hasWorked: false,
+      isClosed: false,
+      unsubscribe,
+    };
+    client.links.add(link);
+    this.#links.set(connection, link);
+    return link;
+  }
+
+  #close(link: Link): void {
+    if (link.isClosed) return;
+    link.isClosed = true;
+    link.unsubscribe();
+    const { client } = link;
+    client.links.delete(link);
+    if (client.links.size === 0) {
+      this.#connected.delete(client.key);
+      this.#departed.set(client.key, client);
+    }
+    this.#onClosed(link);
+  }
+
+  /** The connected clients, and those that have disconnected within the last minute. */
+  all(nowMs: number): Client[] {
+    const departed = [...this.#departed.values()].filter(({ lastMs }) => nowMs - lastMs < RECENT_MS);
+    return [...this.#connected.values(), ...departed];
+  }
+
+  describe(nowMs: number, timestampMs: number): ConnectedClient[] {
+    return this.all(nowMs).map((client) => ({
+      clientId: client.sender.clientId,
+      library: client.sender.library,
+      principal: client.principal,
+      host: client.sender.host,
+      connections: client.links.size,
+      produces: [...client.produces],
+      consumes: [...client.consumes],
+      groups: [...client.groups],
+      requestsPerSecond: client.requestsPerSecond(nowMs),
+      errors: client.errors.filter((each) => timestampMs - each.timestampMs < ERROR_MS),
+    }));
+  }
+
+  /** Forgets everything except which connections are open. */
+  reset(): void {
+    this.#departed.clear();
+    for (const client of this.#connected.values()) {
+      for (const list of [client.produces, client.consumes, client.groups]) list.clear();
+      for (const link of client.links) link.groupId = null;
+      client.errors = [];
+    }
+  }
+}
+
+/** @param address the IP address in Java's format, with or without a leading slash */
+export function senderOf(
+  clientId: string,
+  address: string,
+  { softwareName, softwareVersion } = { softwareName: 'unknown', softwareVersion: '' },
+): Sender {
+  const ip = address.replace(/^\//, '');
+  const host = ip.startsWith('127.') || ip === '0:0:0:0:0:0:0:1' ? 'localhost' : ip;
+  const sender = { clientId: shortened(clientId), host, ...libraryOf(softwareName, softwareVersion) };
+  if (clientId === 'kafkajs') recognizeKafkajs(sender);
+  return sender;
+}

@@ -1,0 +1,173 @@
+/** Passes each completed request to the collectors that need it. */
+import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
+import { FETCH } from '../../../../protocol/schema/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
+import { METADATA } from '../../../../protocol/schema/03-metadata.ts';
+import { SASL_HANDSHAKE } from '../../../../protocol/schema/17-sasl-handshake.ts';
+import { API_VERSIONS } from '../../../../protocol/schema/18-api-versions.ts';
+import { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
+import { SHARE_FETCH } from '../../../../protocol/schema/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../../protocol/schema/79-share-acknowledge.ts';
+import type { Connection } from '../../../common/net/connection.ts';
+import type { ObservedRequest } from '../../dispatch/observation.ts';
+import type { Mismatch } from '../evidence.ts';
+import { applicationOf, recognizeKafkajs, type Sender } from '../libraries.ts';
+import type { DiagnosticsPorts } from '../ports.ts';
+import { ClientTable, type Link, senderOf } from './clients.ts';
+import { LookupCollector } from './lookups.ts';
+import { type Member, MemberCollector } from './members.ts';
+import { ReadCollector } from './reads.ts';
+import { SampleCollector } from './samples.ts';
+import { SchemaCollector } from './schemas.ts';
+import { Incidents, WriteCollector } from './writes.ts';
+
+/** The last ApiVersions version without a software name. Old Java clients use it too, but have typical client IDs. */
+const KAFKAJS_API_VERSIONS = 2;
+const JAVA_CLIENT_ID = /^(consumer|producer|adminclient|connector)-|StreamThread/;
+
+export class Collectors {
+  readonly clients = new ClientTable((link) => this.#closed(link));
+  readonly members = new MemberCollector();
+  readonly lookups = new LookupCollector();
+  readonly incidents = new Incidents();
+  readonly reads: ReadCollector;
+  readonly writes: WriteCollector;
+  readonly samples: SampleCollector;
+  readonly schemas: SchemaCollector;
+  readonly #ports: DiagnosticsPorts;
+  readonly #onAbandoned: (member: Member) => void;
+  /** The connections of SASL listeners that have sent a request but no handshake, and who they claim to be. */
+  readonly #unauthenticated = new WeakMap<Connection, { readonly client: Sender; hasHandshake: boolean }>();
+
+  /** @param onAbandoned called for a group member whose connection has closed */
+  constructor(ports: DiagnosticsPorts, onAbandoned: (member: Member) => void) {
+    this.#ports = ports;
+    this.#onAbandoned = onAbandoned;
+    this.reads = new ReadCollector(ports);
+    this.schemas = new SchemaCollector(ports);
+    this.samples = new SampleCollector(ports, this.incidents);
+    const onBatch = ports.config.samsaDiagnostics === 'full' ? this.samples.appended.bind(this.samples) : undefined;
+    this.writes = new WriteCollector(ports, this.incidents, onBatch);
+  }
+
+  /** Call this when a request that names a group arrives. */
+  received(observed: ObservedRequest, groupId: string, nowMs: number): void {
+    if (observed.context.session.sasl?.isComplete === false) return;
+    const link = this.clients.linkOf(observed, nowMs);
+    if (link !== undefined) this.members.received(groupId, link, nowMs);
+  }
+
+  completed(observed: ObservedRequest, nowMs: number): void {
+    if (observed.context.session.sasl?.isComplete === false) {
+      this.#authenticating(observed);
+      return;
+    }
+    const link = this.clients.linkOf(observed, nowMs);
+    if (link === undefined) return;
+    const { client } = link;
+    client.requested(nowMs);
+    const isFirst = link.requests++ === 0;
+    if (isFirst) this.#connected(observed, link);
+    // In-process clients, such as the HTTP API, get their errors directly and are listed only.
+    if (observed.connection.id.startsWith('local-')) {
+      if (isFirst || observed.is(PRODUCE)) this.#list(observed, link);
+    } else if (observed.is(PRODUCE)) {
+      if (!link.hasWorked) this.#worked(link);
+      if (this.writes.produced(observed, link, nowMs)) this.#summarize(observed, link, nowMs);
+    } else if (observed.is(FETCH)) {
+      if (!link.hasWorked) this.#worked(link);
+      if (this.reads.fetched(observed, link, nowMs)) this.#summarize(observed, link, nowMs);
+    } else if (observed.is(METADATA)) {
+      const error = this.lookups.metadata(observed, link, nowMs);
+      if (error !== null) client.failed('Metadata', error, this.#ports.clock.now());
+    } else if (observed.is(SHARE_FETCH) || observed.is(SHARE_ACKNOWLEDGE)) {
+      // These are as frequent as fetches, and only the first of a session names all topics.
+      if (observed.request.shareSessionEpoch !== 0 && !observed.response?.errorCode) return;
+      this.#list(observed, link);
+      this.#summarize(observed, link, nowMs);
+    } else {
+      this.#summarize(observed, link, nowMs);
+    }
+  }
+
+  #connected(observed: ObservedRequest, link: Link): void {
+    this.lookups.connected(link);
+    const isKafkajs = this.#unauthenticated.get(link.connection)?.client.family === 'kafkajs';
+    if (isKafkajs || looksLikeKafkajs(observed)) recognizeKafkajs(link.client.sender);
+  }
+
+  #worked(link: Link): void {
+    link.hasWorked = true;
+    this.lookups.worked(link.client);
+  }
+
+  #list(observed: ObservedRequest, { client }: Link): void {
+    if (observed.is(PRODUCE)) {
+      const { topicsById } = this.#ports.image();
+      for (const { name, topicId } of observed.request.topicData)
+        client.uses(client.produces, name || (topicsById.get(topicId)?.name ?? ''));
+    } else if (observed.is(FETCH) || observed.is(SHARE_FETCH)) {
+      const { topics, groupId } = observed.summary();
+      for (const topic of topics) client.uses(client.consumes, topic);
+      if (groupId !== null) client.uses(client.groups, groupId);
+    }
+  }
+
+  #summarize(observed: ObservedRequest, link: Link, nowMs: number): void {
+    const summary = observed.summary();
+    this.lookups.completed(summary, link, nowMs);
+    this.members.completed(observed, summary, link, nowMs);
+    if (observed.is(LIST_OFFSETS)) this.reads.listedOffsets(observed, link);
+    else if (observed.is(INIT_PRODUCER_ID)) this.writes.initialized(observed, link);
+    else if (observed.is(SASL_HANDSHAKE) && observed.context.session.sasl === null)
+      this.mismatched(link.client.sender, link.connection.listenerName, 'has no SASL');
+    // MEMBER_ID_REQUIRED is a step of every join.
+    if (summary.error === null || summary.error === 'MEMBER_ID_REQUIRED') return;
+    link.client.failed(summary.api, summary.error, this.#ports.clock.now());
+    this.writes.failed(summary, link, nowMs);
+  }
+
+  /** A SASL listener closes the connection of a client that skips the handshake, without dispatching its request. */
+  #authenticating(observed: ObservedRequest): void {
+    const { connection, context } = observed;
+    let state = this.#unauthenticated.get(connection);
+    if (state === undefined) {
+      const client = senderOf(context.clientId, connection.clientHost, context.session);
+      if (looksLikeKafkajs(observed)) recognizeKafkajs(client);
+      const created = { client, hasHandshake: false };
+      const { sasl } = context.session;
+      connection.onClose(() => {
+        if (sasl?.state === 'FAILED' && !created.hasHandshake)
+          this.mismatched(client, connection.listenerName, 'needs SASL');
+      });
+      this.#unauthenticated.set(connection, created);
+      state = created;
+    }
+    state.hasHandshake ||= observed.is(SASL_HANDSHAKE);
+  }
+
+  mismatched(client: Sender, listener: string, mismatch: Mismatch): void {
+    const incident = { kind: 'listener', client, listener, mismatch, atMs: this.#ports.clock.monotonic() } as const;
+    this.incidents.add(`${listener} ${mismatch} ${applicationOf(client)}`, incident);
+  }
+
+  #closed(link: Link): void {
+    const nowMs = this.#ports.clock.monotonic();
+    link.client.lastMs = nowMs;
+    this.reads.closed(link, nowMs);
+    this.writes.closed(link, nowMs);
+    for (const member of this.members.closed(link, nowMs)) this.#onAbandoned(member);
+  }
+
+  reset(): void {
+    for (const each of [this.clients, this.members, this.lookups, this.reads, this.writes, this.samples]) each.reset();
+    this.incidents.clear();
+    // Clients that stay connected have already shown that they can.
+    for (const client of this.clients.all(0)) this.lookups.worked(client);
+  }
+}
+
+function looksLikeKafkajs(observed: ObservedRequest): boolean {
+  const { apiVersion, clientId } = observed.context;
+  return observed.is(API_VERSIONS) && apiVersion === KAFKAJS_API_VERSIONS && !JAVA_CLIENT_ID.test(clientId);
+}

@@ -1,0 +1,134 @@
+/** Follows what clients look up before they produce or consume: topics that do not exist, and broker addresses. */
+import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
+import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
+import type { METADATA } from '../../../../protocol/schema/03-metadata.ts';
+import { hostAndPort } from '../../../common/net/address.ts';
+import { isAddress, javaAddress } from '../../../common/platform/network/ip-address.ts';
+import type { ExchangeOf } from '../../dispatch/observation.ts';
+import { type Bootstrap, type MissingTopic, RECENT_MS } from '../evidence.ts';
+import { type Client, type Link, senderOf } from './clients.ts';
+import { MAX_NAME_CHARS, recent } from './recent.ts';
+
+const MAX_MISSING = 200;
+const MAX_MISSING_PER_REQUEST = 10;
+const MAX_ADDRESSES = 3;
+
+/** Requests that clients send to any broker, including the bootstrap address. */
+const BOOTSTRAP_APIS: ReadonlySet<string> = new Set([
+  ...['ApiVersions', 'SaslHandshake', 'SaslAuthenticate', 'Metadata', 'FindCoordinator', 'InitProducerId'],
+  ...['GetTelemetrySubscriptions', 'PushTelemetry'],
+]);
+
+interface Attempt {
+  advertised: readonly string[];
+  groupId: string | null;
+  /** Null until it looks up a topic or a coordinator. */
+  sinceMs: number | null;
+  lastMs: number;
+  requests: number;
+}
+
+export class LookupCollector {
+  /** Null once the client has shown that it can connect. */
+  #attempts = new WeakMap<Client, Attempt | null>();
+  readonly #missing = recent<
+    string,
+    Omit<MissingTopic, 'client'> & { readonly asker: Client; readonly lastMs: number }
+  >(MAX_MISSING);
+
+  /** Returns the first error of a topic. */
+  metadata(
+    { request, response, connection }: ExchangeOf<typeof METADATA>,
+    link: Link,
+    nowMs: number,
+  ): ErrorName | null {
+    const { client } = link;
+    const failed = (response?.topics ?? []).filter(({ errorCode }) => errorCode);
+    for (const { name: topic, errorCode } of failed.slice(0, MAX_MISSING_PER_REQUEST)) {
+      if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || !topic || topic.length > MAX_NAME_CHARS) continue;
+      const key = `${topic} ${client.key}`;
+      const earlier = this.#missing.get(key);
+      const { sinceMs = nowMs, requests = 0 } = earlier !== undefined && isCurrent(earlier, nowMs) ? earlier : {};
+      const groupId = link.groupId ?? earlier?.groupId ?? null;
+      this.#missing.set(key, { asker: client, topic, groupId, sinceMs, requests: requests + 1, lastMs: nowMs });
+    }
+    const attempt = this.#attemptOf(client);
+    if (attempt !== null) {
+      const brokers = (response?.brokers ?? []).map(({ host = '', port = 0 }) => ({ host, port }));
+      // A client that has come through an advertised address can evidently reach it.
+      if (brokers.some((broker) => leadsTo(broker, connection))) this.worked(client);
+      attempt.advertised = brokers.slice(0, MAX_ADDRESSES).map(({ host, port }) => hostAndPort(host, port));
+      if ((request.topics?.length ?? 0) > failed.length) tried(attempt, nowMs);
+    }
+    return failed[0] === undefined ? null : errorName(failed[0].errorCode!);
+  }
+
+  completed({ api, groupId, error }: RequestSummary, link: Link, nowMs: number): void {
+    const { client } = link;
+    if (!BOOTSTRAP_APIS.has(api)) this.worked(client);
+    if (api !== 'FindCoordinator' || groupId === null || error !== null || groupId.length > MAX_NAME_CHARS) return;
+    link.groupId = groupId;
+    client.uses(client.groups, groupId);
+    const attempt = this.#attemptOf(client);
+    if (attempt === null) return;
+    attempt.groupId = groupId;
+    tried(attempt, nowMs);
+  }
+
+  /** Call this when a connection sends its first request. */
+  connected({ client }: Link): void {
+    // The next application to use this client ID may be configured differently.
+    if (client.links.size === 1 && this.#attempts.get(client) === null) this.#attempts.delete(client);
+  }
+
+  worked(client: Client): void {
+    this.#attempts.set(client, null);
+  }
+
+  #attemptOf(client: Client): Attempt | null {
+    if (!this.#attempts.has(client))
+      this.#attempts.set(client, { advertised: [], groupId: null, sinceMs: null, lastMs: 0, requests: 0 });
+    return this.#attempts.get(client) ?? null;
+  }
+
+  bootstraps(clients: readonly Client[]): Bootstrap[] {
+    return clients.flatMap((client) => {
+      const attempt = this.#attempts.get(client);
+      // A second connection is most likely one to an advertised address.
+      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0 || client.links.size > 1) return [];
+      return [{ ...attempt, sinceMs: attempt.sinceMs, client: client.sender, isConnected: client.links.size > 0 }];
+    });
+  }
+
+  missingTopics(nowMs: number): MissingTopic[] {
+    return [...this.#missing.values()]
+      .filter((missing) => isCurrent(missing, nowMs))
+      .map(({ asker, topic, groupId, sinceMs, requests }) => {
+        // librdkafka looks up the coordinator and the topics on different connections.
+        const groups = new Set(Array.from(asker.links, (link) => link.groupId).filter((each) => each !== null));
+        const only = groups.size === 1 ? [...groups][0]! : asker.groups.size === 1 ? [...asker.groups][0]! : null;
+        return { client: asker.sender, topic, groupId: groupId ?? only, sinceMs, requests };
+      });
+  }
+
+  reset(): void {
+    this.#attempts = new WeakMap();
+    this.#missing.clear();
+  }
+}
+
+/** A client that stays connected repeats its lookup when it refreshes its metadata, by default every five minutes. */
+function isCurrent({ asker, lastMs }: { readonly asker: Client; readonly lastMs: number }, nowMs: number): boolean {
+  return nowMs - lastMs < (asker.links.size > 0 ? 6 * RECENT_MS : RECENT_MS);
+}
+
+function tried(attempt: Attempt, nowMs: number): void {
+  attempt.sinceMs ??= nowMs;
+  attempt.lastMs = nowMs;
+  attempt.requests++;
+}
+
+function leadsTo({ host, port }: { readonly host: string; readonly port: number }, connection: Link['connection']) {
+  const advertised = isAddress(host) ? senderOf('', javaAddress(host)).host : host;
+  return port === connection.localPort && advertised === senderOf('', connection.localHost).host;
+}

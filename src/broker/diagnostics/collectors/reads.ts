@@ -1,0 +1,178 @@
+/** Follows what each connection fetches. This runs for every Fetch, so it allocates only when something changes. */
+import { IsolationLevel, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
+import { ErrorCode } from '../../../../protocol/errors.ts';
+import type { FETCH } from '../../../../protocol/schema/01-fetch.ts';
+import type { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
+import { partitionKey } from '../../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import type { ExchangeOf } from '../../dispatch/observation.ts';
+import type { TopicImage } from '../../metadata/image/image.ts';
+import type { Read } from '../evidence.ts';
+import { type DiagnosticsPorts, topicOf } from '../ports.ts';
+import type { Link } from './clients.ts';
+import { recent } from './recent.ts';
+
+const MAX_READS = 20_000;
+/** No client can take more than this share of `MAX_READS`. */
+const MAX_READS_PER_CLIENT = 2000;
+/** The reads of closed connections show a consumer that keeps restarting. */
+const MAX_CLOSED = 200;
+const CLOSED_MS = 10 * 60_000;
+
+/** By topic ID and partition. */
+type Reads = Map<string, Map<number, Read>>;
+
+export class ReadCollector {
+  readonly #ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>;
+  readonly #open = new Map<Link, Reads>();
+  /** Oldest first. */
+  readonly #closed = new Set<Reads>();
+  #count = 0;
+  #counts = new WeakMap<Read['client'], number>();
+  /** The latest offset that each client was last given, by client and partition. */
+  readonly #latest = recent<string, number>(5000);
+
+  constructor(ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>) {
+    this.#ports = ports;
+  }
+
+  /** Returns whether the response has an error. */
+  fetched({ request, response }: ExchangeOf<typeof FETCH>, link: Link, nowMs: number): boolean {
+    if (response === null) return false;
+    let hasError = Boolean(response.errorCode);
+    if (link.isClosed) return hasError;
+    const image = this.#ports.image();
+    const isReadCommitted = request.isolationLevel === IsolationLevel.READ_COMMITTED;
+    for (const wanted of request.topics) {
+      const topic = topicOf(image, wanted.topic, wanted.topicId);
+      if (topic === undefined) continue;
+      const reads = this.#open.get(link)?.get(topic.id);
+      for (const { partition, fetchOffset } of wanted.partitions) {
+        const read = reads?.get(partition) ?? this.#begin(link, topic, partition, fetchOffset, nowMs);
+        if (read === undefined) continue;
+        read.offset = fetchOffset;
+        read.isReadCommitted = isReadCommitted;
+      }
+    }
+    for (const { topic: name, topicId, partitions = [] } of response.responses ?? []) {
+      const topic = topicOf(image, name, topicId);
+      const reads = topic === undefined ? undefined : this.#open.get(link)?.get(topic.id);
+      for (const { partitionIndex = 0, errorCode, records } of partitions) {
+        if (errorCode) hasError = true;
+        else if (!records?.length) continue;
+        const read = reads?.get(partitionIndex);
+        if (read === undefined) continue;
+        if (!errorCode) delivered(read, nowMs);
+        else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#outOfRange(read, topic!, partitionIndex, nowMs);
+      }
+    }
+    return hasError;
+  }
+
+  #begin(link: Link, topic: TopicImage, partition: number, offset: number, nowMs: number): Read | undefined {
+    const { client } = link;
+    const ofClient = this.#counts.get(client.sender) ?? 0;
+    if (ofClient >= MAX_READS_PER_CLIENT) return undefined;
+    const log = this.#ports.replicas.find(topic.name, partition)?.log;
+    while (this.#count >= MAX_READS && this.#closed.size > 0) this.#dropOldest();
+    if (log === undefined || this.#count >= MAX_READS) return undefined;
+    const isAtLatest = this.#latest.get(latestKey(link, topic, partition)) === offset;
+    const read: Read = {
+      client: client.sender,
+      firstOffset: offset,
+      firstMs: nowMs,
+      skipped: isAtLatest ? Math.max(0, offset - log.logStartOffset) : 0,
+      offset,
+      isReadCommitted: false,
+      deliveredOffset: -1,
+      firstDeliveryMs: null,
+      rewind: null,
+      outOfRange: null,
+      closedMs: null,
+    };
+    const reads = getOrInsert(this.#open, link, () => new Map());
+    getOrInsert(reads, topic.id, () => new Map()).set(partition, read);
+    this.#count++;
+    this.#counts.set(client.sender, ofClient + 1);
+    client.uses(client.consumes, topic.name);
+    return read;
+  }
+
+  #outOfRange(read: Read, topic: TopicImage, partition: number, atMs: number): void {
+    const logStartOffset = this.#ports.replicas.find(topic.name, partition)?.log.logStartOffset ?? 0;
+    if (read.offset >= logStartOffset) return;
+    read.outOfRange = { offset: read.offset, logStartOffset, wasReading: read.firstDeliveryMs !== null, atMs };
+  }
+
+  listedOffsets({ request, response }: ExchangeOf<typeof LIST_OFFSETS>, link: Link): void {
+    for (const [at, { name, partitions = [] }] of (response?.topics ?? []).entries()) {
+      const [topic, wanted] = [topicOf(this.#ports.image(), name), request.topics[at]];
+      if (topic === undefined || wanted === undefined || wanted.name !== name) continue;
+      for (const [index, { partitionIndex = 0, offset = -1 }] of partitions.entries()) {
+        const asked = wanted.partitions[index];
+        if (offset > 0 && asked?.partitionIndex === partitionIndex && Number(asked.timestamp) === LATEST_TIMESTAMP)
+          this.#latest.set(latestKey(link, topic, partitionIndex), offset);
+      }
+    }
+  }
+
+  closed(link: Link, nowMs: number): void {
+    const reads = this.#open.get(link);
+    if (reads === undefined) return;
+    this.#open.delete(link);
+    const { sender } = link.client;
+    for (const read of each(reads)) read.closedMs = nowMs;
+    this.#counts.set(sender, (this.#counts.get(sender) ?? 0) - sizeOf(reads));
+    this.#closed.add(reads);
+    if (this.#closed.size > MAX_CLOSED) this.#dropOldest();
+  }
+
+  #dropOldest(): void {
+    const [oldest] = this.#closed;
+    this.#closed.delete(oldest!);
+    this.#count -= sizeOf(oldest!);
+  }
+
+  /** The reads of open and recently closed connections, by `partitionKey`. */
+  byPartition(nowMs: number): Map<string, Read[]> {
+    const found = new Map<string, Read[]>();
+    for (const reads of [...this.#closed, ...this.#open.values()]) {
+      for (const [topicId, partitions] of reads) {
+        for (const [partition, read] of partitions) {
+          if (read.closedMs !== null && nowMs - read.closedMs > CLOSED_MS) continue;
+          getOrInsert(found, partitionKey({ topicId, partition }), () => []).push(read);
+        }
+      }
+    }
+    return found;
+  }
+
+  reset(): void {
+    this.#open.clear();
+    this.#closed.clear();
+    this.#latest.clear();
+    this.#count = 0;
+    this.#counts = new WeakMap();
+  }
+}
+
+function delivered(read: Read, atMs: number): void {
+  const { offset, rewind } = read;
+  if (offset <= read.deliveredOffset)
+    read.rewind = { offset, count: rewind?.offset === offset ? rewind.count + 1 : 1, atMs };
+  read.deliveredOffset = offset;
+  read.firstDeliveryMs ??= atMs;
+}
+
+/** Keyed by client rather than connection, because kafkajs fetches on a connection of its own. */
+function latestKey({ client }: Link, { id: topicId }: TopicImage, partition: number): string {
+  return `${client.key}${partitionKey({ topicId, partition })}`;
+}
+
+function* each(reads: Reads): Generator<Read> {
+  for (const partitions of reads.values()) yield* partitions.values();
+}
+
+function sizeOf(reads: Reads): number {
+  return [...reads.values()].reduce((sum, { size }) => sum + size, 0);
+}

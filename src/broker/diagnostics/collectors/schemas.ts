@@ -1,0 +1,76 @@
+/** Keeps the subjects and IDs of the schema registry, by reading its topic. */
+import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import type { Evidence } from '../evidence.ts';
+import type { DiagnosticsPorts } from '../ports.ts';
+import { MAX_NAME_CHARS } from './recent.ts';
+
+/** A larger registry is not checked. */
+const MAX_VERSIONS = 20_000;
+/** Per call. A longer topic is read over several calls. */
+const MAX_FETCHES = 20;
+
+export class SchemaCollector {
+  readonly #ports: Pick<DiagnosticsPorts, 'image' | 'config' | 'localClient'>;
+  #topicId: string | undefined;
+  #offset = 0;
+  /** By subject and version. */
+  #versions = new Map<string, { readonly subject: string; readonly id: number; readonly isDeleted: boolean }>();
+
+  constructor(ports: Pick<DiagnosticsPorts, 'image' | 'config' | 'localClient'>) {
+    this.#ports = ports;
+  }
+
+  /** Resolves to undefined unless the whole topic could be read. */
+  async read(): Promise<Evidence['schemas']> {
+    const topic = this.#ports.image().topicsByName.get(this.#ports.config.schemaRegistryTopic);
+    if (topic?.id !== this.#topicId) [this.#topicId, this.#offset, this.#versions] = [topic?.id, 0, new Map()];
+    if (topic === undefined || !(await this.#catchUp(topic.name).catch(() => false))) return undefined;
+    const versions = [...this.#versions.values()];
+    return {
+      subjects: new Set(versions.flatMap(({ subject, isDeleted }) => (isDeleted ? [] : [subject]))),
+      ids: new Set(versions.map(({ id }) => id)),
+    };
+  }
+
+  async #catchUp(topic: string): Promise<boolean> {
+    const versions = this.#versions;
+    const client = this.#ports.localClient();
+    try {
+      for (let fetches = 0; fetches < MAX_FETCHES && versions.size <= MAX_VERSIONS; fetches++) {
+        const partitions = [{ topic, partition: 0, offset: this.#offset }];
+        const [read] = await client.fetch({ partitions, maxMessages: 200, maxBytes: 256 * 1024 });
+        if (read === undefined || read.error !== null || versions !== this.#versions) return false;
+        // A concurrent call may have applied these records already.
+        for (const { key, value, offset } of read.messages) if (offset >= this.#offset) this.#apply(key, value);
+        this.#offset = Math.max(this.#offset, read.nextOffset);
+        if (read.nextOffset >= read.endOffset) return true;
+      }
+      return false;
+    } finally {
+      await client.close();
+    }
+  }
+
+  #apply(key: Buffer | null, value: Buffer | null): void {
+    const { keytype, subject, version } = fieldsOf(key);
+    if (typeof subject !== 'string' || subject.length > 2 * MAX_NAME_CHARS) return;
+    if (keytype === 'DELETE_SUBJECT' && value !== null) {
+      for (const [name, each] of this.#versions)
+        if (each.subject === subject) this.#versions.set(name, { ...each, isDeleted: true });
+    } else if (keytype === 'SCHEMA' && typeof version === 'number') {
+      const { id, deleted } = fieldsOf(value);
+      if (typeof id === 'number')
+        this.#versions.set(`${version} ${subject}`, { subject, id, isDeleted: deleted === true });
+      else this.#versions.delete(`${version} ${subject}`);
+    }
+  }
+}
+
+function fieldsOf(bytes: Buffer | null): Readonly<Record<string, unknown>> {
+  try {
+    return Object(parseUntrustedJson(bytes?.toString() ?? 'null'));
+  } catch {
+    // Registries skip records that are not JSON, too.
+    return {};
+  }
+}

@@ -1,0 +1,205 @@
+/** Follows producers: rejected batches, fencing, open transactions and short-lived connections. */
+import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
+import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
+import type { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
+import type { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
+import type { ExchangeOf } from '../../dispatch/observation.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { type Incident, type OpenTransaction, RECENT_MS } from '../evidence.ts';
+import { applicationOf, type Sender } from '../libraries.ts';
+import { type DiagnosticsPorts, topicOf } from '../ports.ts';
+import type { Link } from './clients.ts';
+import { MAX_NAME_CHARS, recent, shortened } from './recent.ts';
+
+const MAX_INCIDENTS = 500;
+const MAX_TRANSACTIONAL_IDS = 2000;
+const MAX_SHORT_LIVED = 100;
+/** Errors after which a producer gives up on a batch. */
+const REJECTIONS: ReadonlySet<ErrorName> = new Set([
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+] as const);
+const FENCED: ReadonlySet<ErrorName | null> = new Set(['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'] as const);
+
+/** The latest incident of each kind and subject. */
+export class Incidents {
+  readonly #latest = recent<string, Incident>(MAX_INCIDENTS);
+
+  add(subject: string, incident: Incident): void {
+    this.#latest.set(`${incident.kind} ${subject}`, incident);
+  }
+
+  find(kind: Incident['kind'], subject: string): Incident | undefined {
+    return this.#latest.peek(`${kind} ${subject}`);
+  }
+
+  all(nowMs: number): Incident[] {
+    return [...this.#latest.values()].filter(({ atMs }) => nowMs - atMs < RECENT_MS);
+  }
+
+  clear(): void {
+    this.#latest.clear();
+  }
+}
+
+/** A connection's state without the connection, which would be too large to keep after it has closed. */
+interface Producer {
+  readonly client: Sender;
+  isConnected: boolean;
+  /** The topic of its only record so far; null once it has produced more. */
+  onlyTopic: string | null | undefined;
+}
+
+/** Called for each batch that was appended. The batch is valid only during the call. */
+export type BatchListener = (batch: BatchView, partition: Partition, offset: number, link: Link, nowMs: number) => void;
+
+export class WriteCollector {
+  readonly #ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>;
+  readonly #incidents: Incidents;
+  readonly #onBatch: BatchListener | undefined;
+  readonly #producers = new WeakMap<Link, Producer>();
+  /** By transactional ID: the latest connection to initialize it, and whether its predecessor was still connected. */
+  readonly #owners = recent<string, { readonly producer: Producer; readonly tookOver: boolean }>(MAX_TRANSACTIONAL_IDS);
+  /** By producer ID. */
+  readonly #writers = recent<number, { readonly producer: Producer; readonly transactionalId: string }>(
+    MAX_TRANSACTIONAL_IDS,
+  );
+  /** Since when each partition's last stable offset has been held back at its current value. */
+  readonly #held = new WeakMap<Partition, { readonly offset: number; readonly sinceMs: number }>();
+
+  constructor(ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>, incidents: Incidents, onBatch?: BatchListener) {
+    this.#ports = ports;
+    this.#incidents = incidents;
+    this.#onBatch = onBatch;
+  }
+
+  /** Returns whether the response has an error. */
+  produced({ request, response, outcome }: ExchangeOf<typeof PRODUCE>, link: Link, nowMs: number): boolean {
+    const producer = this.#producerOf(link);
+    const { topicData, transactionalId } = request;
+    let hasError = false;
+    for (let at = 0; at < topicData.length; at++) {
+      const { name, topicId, partitionData } = topicData[at]!;
+      const topic = topicOf(this.#ports.image(), name, topicId)?.name;
+      const results = response?.responses?.[at]?.partitionResponses;
+      for (let index = 0; index < partitionData.length; index++) {
+        const result = results?.[index];
+        const isFailed = Boolean(result?.errorCode) || outcome === 'closed';
+        hasError ||= isFailed;
+        if (topic === undefined) continue;
+        if (!isFailed && index === 0) link.client.uses(link.client.produces, topic);
+        // This is the usual path of a production broker.
+        if (!isFailed && producer.onlyTopic === null && transactionalId === null && this.#onBatch === undefined)
+          continue;
+        const { records, index: partitionIndex } = partitionData[index]!;
+        const partition = this.#ports.replicas.find(topic, partitionIndex);
+        if (partition === undefined || records === null || records.length < BATCH_HEADER_BYTES) continue;
+        if (result !== undefined && result.index !== partitionIndex) continue;
+        const batch = new BatchView(records);
+        if (isFailed) {
+          this.#rejected(records, partition, result, link, nowMs);
+          continue;
+        }
+        producer.onlyTopic = producer.onlyTopic === undefined && batch.count === 1 ? topic : null;
+        if (batch.isTransactional && transactionalId !== null) {
+          if (this.#writers.get(batch.producerId)?.producer !== producer)
+            this.#writers.set(batch.producerId, { producer, transactionalId: shortened(transactionalId) });
+          this.#heldSince(partition, nowMs);
+        }
+        this.#onBatch?.(batch, partition, result?.baseOffset ?? -1, link, nowMs);
+      }
+    }
+    return hasError;
+  }
+
+  /** @param result undefined with acks=0, where the broker can only close the connection */
+  #rejected(
+    records: Buffer,
+    { topicPartition, name, log }: Partition,
+    result: { readonly errorCode?: number | undefined; readonly errorMessage?: string | null | undefined } | undefined,
+    { client }: Link,
+    atMs: number,
+  ): void {
+    const [bytes, maxBytes] = [records.length, log.config.maxMessageBytes];
+    const error = errorName(result?.errorCode ?? (bytes > maxBytes ? ErrorCode.MESSAGE_TOO_LARGE : ErrorCode.NONE));
+    if (!REJECTIONS.has(error)) return;
+    const batch = new BatchView(records);
+    this.#incidents.add(`${name} ${applicationOf(client.sender)}`, {
+      kind: 'rejected',
+      client: client.sender,
+      ...topicPartition,
+      error,
+      message: shortened(result?.errorMessage ?? ''),
+      bytes,
+      maxBytes,
+      records: batch.magic === 2 ? batch.count : 1,
+      atMs,
+    });
+  }
+
+  initialized({ request, response }: ExchangeOf<typeof INIT_PRODUCER_ID>, link: Link): void {
+    const { transactionalId } = request;
+    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS || response?.errorCode) return;
+    const [producer, earlier] = [this.#producerOf(link), this.#owners.get(transactionalId)?.producer];
+    this.#owners.set(transactionalId, { producer, tookOver: earlier !== producer && earlier?.isConnected === true });
+  }
+
+  /** Call this for each request that fails. */
+  failed({ transactionalId, error }: RequestSummary, link: Link, atMs: number): void {
+    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS || !FENCED.has(error)) return;
+    const owner = this.#owners.peek(transactionalId);
+    const by = owner?.tookOver && owner.producer !== this.#producerOf(link) ? owner.producer.client : null;
+    this.#incidents.add(transactionalId, { kind: 'fenced', client: link.client.sender, transactionalId, by, atMs });
+  }
+
+  closed(link: Link, atMs: number): void {
+    const producer = this.#producers.get(link);
+    if (producer === undefined) return;
+    producer.isConnected = false;
+    const { client, onlyTopic: topic } = producer;
+    if (!topic) return;
+    const subject = `${topic} ${applicationOf(client)}`;
+    const earlier = this.#incidents.find('short-lived', subject);
+    const closedMs = [...(earlier?.kind === 'short-lived' ? earlier.closedMs.slice(1 - MAX_SHORT_LIVED) : []), atMs];
+    this.#incidents.add(subject, { kind: 'short-lived', client, topic, closedMs, atMs });
+  }
+
+  openTransaction(partition: Partition, nowMs: number): OpenTransaction | null {
+    const { lastStableOffset, highWatermark, producers } = partition.log;
+    if (lastStableOffset >= highWatermark) return null;
+    for (const { producerId, currentTransactionFirstOffset } of producers.entries()) {
+      if (currentTransactionFirstOffset !== lastStableOffset) continue;
+      const writer = this.#writers.peek(producerId);
+      const sinceMs = this.#heldSince(partition, nowMs);
+      if (writer === undefined) return { sinceMs, producer: null };
+      const { client, isConnected } = writer.producer;
+      return { sinceMs, producer: { client, isConnected, transactionalId: writer.transactionalId } };
+    }
+    return null;
+  }
+
+  #heldSince(partition: Partition, nowMs: number): number {
+    const offset = partition.log.lastStableOffset;
+    const held = this.#held.get(partition);
+    if (held?.offset === offset) return held.sinceMs;
+    this.#held.set(partition, { offset, sinceMs: nowMs });
+    return nowMs;
+  }
+
+  #producerOf(link: Link): Producer {
+    let producer = this.#producers.get(link);
+    if (producer === undefined) {
+      producer = { client: link.client.sender, isConnected: !link.isClosed, onlyTopic: undefined };
+      this.#producers.set(link, producer);
+    }
+    return producer;
+  }
+
+  reset(): void {
+    this.#owners.clear();
+    this.#writers.clear();
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Removes a group member whose process has died as soon as another is waiting to join, instead of after its session
+ * timeout (ADR 0136). A member that is removed by mistake only rejoins, as after a session timeout.
+ */
+import { partitionKey } from '../../../protocol/topic-partition.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Collectors } from './collectors/collectors.ts';
+import type { Member, TrackedGroup } from './collectors/members.ts';
+import { isSameClient, nameOf, termsOf } from './libraries.ts';
+import type { DiagnosticsPorts } from './ports.ts';
+
+/** The time that a live consumer has to reconnect. */
+const GRACE_MS = 1000;
+/** How long a join counts as waiting. A member of a KIP-848 group is admitted at once, and then waits for partitions. */
+const WAITING_MS = 10_000;
+
+export class DeadMembers {
+  readonly #ports: DiagnosticsPorts;
+  readonly #collectors: Collectors;
+  readonly #logger: Logger;
+  readonly #timers = new Set<Timer>();
+  /** The latest attempt to join each group. */
+  readonly #joinedMs = new WeakMap<TrackedGroup, number>();
+  readonly #removed = new WeakSet<Member>();
+
+  constructor(ports: DiagnosticsPorts, collectors: Collectors, logger: Logger) {
+    this.#ports = ports;
+    this.#collectors = collectors;
+    this.#logger = logger;
+  }
+
+  /** Call this before the join is handled, so that the new member can take over without a second rebalance. */
+  joining(groupId: string, memberId: string): void {
+    const group = this.#collectors.members.group(groupId);
+    if (group === undefined) return;
+    this.#joinedMs.set(group, this.#ports.clock.monotonic());
+    for (const member of group.members.values()) if (member.memberId !== memberId) this.#removeIfDead(member);
+  }
+
+  disconnected(member: Member): void {
+    const { clock } = this.#ports;
+    // Timers can fire a little early.
+    const timer = clock.after(GRACE_MS + 10, () => {
+      this.#timers.delete(timer);
+      const joinedMs = this.#joinedMs.get(member.group) ?? Number.NEGATIVE_INFINITY;
+      // Its own join does not count.
+      if (joinedMs > member.progressMs && clock.monotonic() - joinedMs < WAITING_MS) this.#removeIfDead(member);
+    });
+    this.#timers.add(timer);
+  }
+
+  #removeIfDead(member: Member): void {
+    const { clock, config, groups } = this.#ports;
+    const { end, endedMs, isStatic, memberId, group, client } = member;
+    const nowMs = clock.monotonic();
+    if (end !== 'disconnected' || isStatic || nowMs - endedMs! < GRACE_MS || this.#removed.has(member)) return;
+    if (this.#isStillFetching(member, nowMs)) return;
+    this.#removed.add(member);
+    const { groupId } = group;
+    const leftMs = (member.sessionTimeoutMs ?? config.groupConsumerSessionTimeoutMs) - (nowMs - member.lastRequestMs);
+    groups.leave(groupId, [{ memberId, groupInstanceId: null, reason: 'its connections have closed' }]).then(
+      ([error]) => {
+        if (error !== 'NONE') return;
+        this.#logger.info(
+          { groupId },
+          `${nameOf(client)} exited without leaving group ${groupId}, so Samsa has removed it. In production, its ` +
+            `successor would have waited another ${Math.max(0, Math.round(leftMs / 1000))} s. Call ${termsOf(client).close} on ` +
+            'shutdown. To wait as in production, set samsa.group.remove.disconnected.members=false.',
+        );
+      },
+      (err) => this.#logger.debug({ err, groupId }, 'failed to remove a disconnected member'),
+    );
+  }
+
+  /**
+   * Whether the member has lost only its coordinator connection. Another application with the same client ID may be
+   * fetching its partitions too, but a process that dies closes a fetch connection at the same moment.
+   */
+  #isStillFetching({ started, client, endedMs }: Member, nowMs: number): boolean {
+    const byPartition = this.#collectors.reads.byPartition(nowMs);
+    const reads = started
+      .flatMap(({ topic, partition }) => {
+        const topicId = this.#ports.image().topicsByName.get(topic)?.id ?? '';
+        return byPartition.get(partitionKey({ topicId, partition })) ?? [];
+      })
+      .filter((read) => isSameClient(read.client, client));
+    const hasClosed = reads.some(({ closedMs }) => closedMs !== null && Math.abs(closedMs - endedMs!) < GRACE_MS);
+    return !hasClosed && reads.some(({ closedMs, firstMs }) => closedMs === null && firstMs < endedMs!);
+  }
+
+  close(): void {
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers.clear();
+  }
+}

@@ -1,0 +1,20 @@
+import { nameOf, termsOf } from '../libraries.ts';
+import { type Detector, found } from './detector.ts';
+
+const MIN_PER_SECOND = 40;
+const CURRENT_MS = 30_000;
+
+/** A group commits after each record, at a rate where that limits its throughput. It does minimize duplicates. */
+export const commitPerRecord: Detector = ({ groups, nowMs }) =>
+  groups.flatMap(({ groupId, history: { singleCommits } }) => {
+    if (singleCommits === null) return [];
+    const { client, perSecond, atMs } = singleCommits;
+    if (perSecond < MIN_PER_SECOND || nowMs - atMs > CURRENT_MS) return [];
+    return found(client, {
+      code: 'commit-per-record',
+      status: 'note',
+      groupId,
+      text: `${nameOf(client)} in group ${groupId} commits after every record, ${Math.round(perSecond)} times per second. Each commit is a round trip and a replicated write.`,
+      advice: `${termsOf(client).commitLess}.`,
+    });
+  });

@@ -1,0 +1,45 @@
+import { type FindingCode, mergeFindings } from '../../../../protocol/diagnostics.ts';
+import type { Evidence } from '../evidence.ts';
+import { commitPerRecord } from './commit-per-record.ts';
+import { deletedBeforeRead } from './deleted-before-read.ts';
+import type { Detector, Found } from './detector.ts';
+import { idleConsumers } from './idle-consumers.ts';
+import { keySplit } from './key-split.ts';
+import { mixedSubscriptions } from './mixed-subscriptions.ts';
+import { neverCommits } from './never-commits.ts';
+import { openTransaction } from './open-transaction.ts';
+import { poisonPill } from './poison-pill.ts';
+import { producerFenced } from './producer-fenced.ts';
+import { producerPerRecord } from './producer-per-record.ts';
+import { rebalanceLoop } from './rebalance-loop.ts';
+import { recordRejected } from './record-rejected.ts';
+import { schemaIds } from './schema-ids.ts';
+import { slowHandler } from './slow-handler.ts';
+import { startsAtLatest } from './starts-at-latest.ts';
+import { unreachableAddress } from './unreachable-address.ts';
+import { wrongListener } from './wrong-listener.ts';
+import { wrongTopic } from './wrong-topic.ts';
+
+const DETECTORS: readonly Detector[] = [
+  ...[wrongListener, unreachableAddress, wrongTopic, startsAtLatest, mixedSubscriptions, idleConsumers],
+  ...[openTransaction, slowHandler, poisonPill, rebalanceLoop, neverCommits, deletedBeforeRead],
+  ...[keySplit, producerFenced, recordRejected, schemaIds, producerPerRecord, commitPerRecord],
+];
+
+/** For each symptom, the findings that explain it if the same group has them. */
+const CAUSES: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
+  'poison-pill': ['slow-handler'],
+  'rebalance-loop': ['slow-handler', 'poison-pill'],
+  'never-commits': ['slow-handler', 'poison-pill'],
+  'idle-consumers': ['mixed-subscriptions'],
+};
+
+/** Keeps the findings of one code from crowding out the others. */
+const MAX_PER_DETECTOR = 50;
+
+export function detect(evidence: Evidence): Found[] {
+  const all = DETECTORS.flatMap((detector) => mergeFindings(detector(evidence)).slice(0, MAX_PER_DETECTOR));
+  const isExplained = ({ code, groupId }: Found): boolean =>
+    all.some((other) => other.groupId === groupId && CAUSES[code]?.includes(other.code));
+  return mergeFindings(all.filter((finding) => !isExplained(finding)));
+}

@@ -1,0 +1,60 @@
+/** What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. */
+import type { ApplicationFinding } from '../../../../protocol/diagnostics.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { Evidence, GroupPartition, GroupView, Incident, Read } from '../evidence.ts';
+import { isSameClient, type Sender } from '../libraries.ts';
+
+export { count } from '../../../admin/health/finding.ts';
+
+export type Found = Omit<ApplicationFinding, 'sinceMs'>;
+export type Detector = (evidence: Evidence) => Found[];
+
+type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' | 'topics';
+
+/** The clocks of two brokers are compared through a request, so their times can differ by this much. */
+export const SKEW_MS = 1000;
+
+export function found(
+  client: Sender | undefined,
+  fields: Pick<Found, 'code' | 'status' | 'text' | 'advice'> & Partial<Pick<Found, Subject>>,
+): Found {
+  const { groupId = null, transactionalId = null, topic = null, partition = null, offset = null } = fields;
+  const { code, status, text, advice, topics = topic === null ? [] : [topic] } = fields;
+  const { clientId = null, library = null } = client ?? {};
+  return { code, status, text, advice, clientId, library, groupId, transactionalId, topic, partition, offset, topics };
+}
+
+export function incidentsOf<Kind extends Incident['kind']>({ incidents }: Evidence, kind: Kind) {
+  return incidents.filter((incident): incident is Incident & { readonly kind: Kind } => incident.kind === kind);
+}
+
+/** The open connections on which the partition's owner may be fetching it. */
+export function ownerReads({ owner, log }: GroupPartition): Read[] {
+  if (owner === undefined || log === undefined) return [];
+  return log.reads.filter(({ client, closedMs }) => closedMs === null && isSameClient(client, owner.client));
+}
+
+/** The reads of the group's current and recent members. Other applications with the same client ID are included. */
+export function memberReads({ history }: GroupView, { log }: GroupPartition): Read[] {
+  return (log?.reads ?? []).filter((read) =>
+    history.memberships.some(({ client }) => isSameClient(client, read.client)),
+  );
+}
+
+/** Whether the group has had the same members and assignment for a while. */
+export function isSettled({ isStable, history }: GroupView, { nowMs, settleMs }: Evidence): boolean {
+  return isStable && nowMs - history.changedMs >= settleMs;
+}
+
+export function seconds(ms: number): string {
+  return ms < 120_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`;
+}
+
+export function showRecord({ topic, partition }: TopicPartition, offset: number): string {
+  return `samsa consume ${topic} -p ${partition} -o ${offset} -c 1`;
+}
+
+/** Lists a few names. */
+export function some(names: readonly string[]): string {
+  return names.length <= 3 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more`;
+}

@@ -1,0 +1,25 @@
+import { nameOf } from '../libraries.ts';
+import { count, type Detector, found, isSettled, some } from './detector.ts';
+
+/** A group has more members than its topics have partitions. The extra members may be standbys. */
+export const idleConsumers: Detector = (evidence) =>
+  evidence.groups.flatMap((group) => {
+    const { groupId, members, isManaged } = group;
+    const idle = members.filter(({ partitions }) => partitions.length === 0);
+    const topics = [...new Set(members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic)))];
+    const most = topics.reduce((max, topic) => Math.max(max, evidence.partitionCount(topic) ?? 0), 0);
+    const sharing = members.filter((member) => member.topics?.some((topic) => topics.includes(topic)) ?? true);
+    const waiting = idle.filter((member) => sharing.includes(member));
+    if (isManaged || !isSettled(group, evidence) || waiting.length === 0 || most === 0 || sharing.length <= most)
+      return [];
+    const has = topics.length === 1 ? 'has only' : 'have at most';
+    return found(waiting[0]!.client, {
+      code: 'idle-consumers',
+      status: 'note',
+      groupId,
+      topic: topics[0]!,
+      topics,
+      text: `${waiting.length} of the ${members.length} consumers in group ${groupId} will receive nothing, because ${some(topics)} ${has} ${count(most, 'partition')}. One of them is ${nameOf(waiting[0]!.client)}.`,
+      advice: `If each consumer needs every record, give each its own group. To share the work, run: samsa topic alter ${topics[0]} --partitions ${sharing.length}`,
+    });
+  });

@@ -1,0 +1,32 @@
+import { nameOf, termsOf } from '../libraries.ts';
+import { type Detector, found, isSettled, some } from './detector.ts';
+
+/**
+ * The members of a group subscribe to different topics. Most assignors support that, and it happens during deployments,
+ * so it is a warning only if partitions are left unread, as with kafkajs.
+ */
+export const mixedSubscriptions: Detector = (evidence) =>
+  evidence.groups.flatMap((group) => {
+    const { groupId, members, isManaged } = group;
+    if (isManaged || !isSettled(group, evidence) || members.some(({ topics }) => !topics?.length)) return [];
+    const subscriptions = members.map(({ client, topics }) => ({ client, names: (topics ?? []).toSorted() }));
+    const [first] = subscriptions;
+    const other = subscriptions.find(({ names }) => names.join() !== first?.names.join());
+    if (first === undefined || other === undefined) return [];
+    const topics = [...new Set(subscriptions.flatMap(({ names }) => names))];
+    const read = new Map<string, number>();
+    for (const member of members) {
+      const own = new Set(member.topics);
+      for (const { topic } of member.partitions) if (own.has(topic)) read.set(topic, (read.get(topic) ?? 0) + 1);
+    }
+    const unread = topics.filter((topic) => (read.get(topic) ?? 0) < (evidence.partitionCount(topic) ?? 0));
+    const effect = unread.length === 0 ? '' : ` As a result, nobody reads some or all partitions of ${some(unread)}.`;
+    return found(other.client, {
+      code: 'mixed-subscriptions',
+      status: unread.length === 0 ? 'note' : 'warning',
+      groupId,
+      topics,
+      text: `The members of group ${groupId} subscribe to different topics: ${nameOf(first.client)} to ${some(first.names)}, and ${nameOf(other.client)} to ${some(other.names)}.${effect}`,
+      advice: `If these are different applications, give each its own ${termsOf(other.client).groupId}. Members of one group divide the records among them, and rebalance together.`,
+    });
+  });

@@ -1,0 +1,34 @@
+import { nameOf, termsOf } from '../libraries.ts';
+import { type Detector, found, ownerReads, SKEW_MS, seconds } from './detector.ts';
+
+/** More than twice the default `auto.commit.interval.ms`. */
+const UNCOMMITTED_MS = 12_000;
+
+/** A group has been receiving records for a while and has committed none. Some applications store offsets elsewhere. */
+export const neverCommits: Detector = ({ groups, nowMs }) =>
+  groups.flatMap(({ groupId, isManaged, partitions }) => {
+    const hasCommitted = partitions.some(({ committed, start }) => start && (committed ?? -1) !== start.offset);
+    if (isManaged || hasCommitted || groupId.startsWith('console-consumer-')) return [];
+    for (const partition of partitions) {
+      const { start, owner, topic, log } = partition;
+      if (start === undefined || owner === undefined || nowMs - start.atMs < UNCOMMITTED_MS) continue;
+      const read = ownerReads(partition).find(
+        ({ firstDeliveryMs, firstMs, firstOffset, offset }) =>
+          firstDeliveryMs !== null &&
+          nowMs - firstDeliveryMs >= UNCOMMITTED_MS &&
+          firstMs >= start.member.joinedMs - SKEW_MS &&
+          // A single offset may be a transaction marker.
+          offset - Math.max(firstOffset, start.offset) > (log?.isTransactional ? 1 : 0),
+      );
+      if (read === undefined) continue;
+      return found(owner.client, {
+        code: 'never-commits',
+        status: 'note',
+        groupId,
+        topic,
+        text: `${nameOf(owner.client)} has been reading ${topic} for ${seconds(nowMs - Math.max(start.atMs, read.firstDeliveryMs!))}, but its group ${groupId} has committed nothing in that time. After a restart, it will not resume where it stopped.`,
+        advice: `${termsOf(owner.client).commit}.`,
+      });
+    }
+    return [];
+  });

@@ -1,0 +1,52 @@
+import { partitionName } from '../../../../protocol/topic-partition.ts';
+import type { Evidence, PartitionView } from '../evidence.ts';
+import { nameOf, type Sender, termsOf } from '../libraries.ts';
+import { count, type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
+
+/**
+ * An open transaction hides records from `read_committed` consumers. Some producers, such as Flink, keep transactions
+ * open for minutes, so it is a warning only if the producer is gone and a group is waiting.
+ */
+export const openTransaction: Detector = (evidence) => [
+  ...evidence.groups.flatMap(({ groupId, partitions }) =>
+    partitions.flatMap((partition) => {
+      const { log, owner, committed } = partition;
+      if (log === undefined || owner === undefined || (committed ?? 0) > log.lastStableOffset) return [];
+      const isWaiting = ownerReads(partition).some(
+        ({ isReadCommitted, offset }) => isReadCommitted && offset >= log.lastStableOffset,
+      );
+      return isWaiting ? describe(log, evidence, { groupId, client: owner.client }) : [];
+    }),
+  ),
+  ...evidence.blocked.flatMap((log) => describe(log, evidence)),
+];
+
+function describe(
+  log: PartitionView,
+  { nowMs, settleMs }: Evidence,
+  reader?: { readonly groupId: string; readonly client: Sender },
+): Found[] {
+  const { topic, partition, transaction, lastStableOffset: offset, highWatermark } = log;
+  if (transaction === null || nowMs - transaction.sinceMs < settleMs) return [];
+  const { producer } = transaction;
+  const who = reader === undefined ? 'read_committed consumers' : `${nameOf(reader.client)} in group ${reader.groupId}`;
+  const whose =
+    producer === null ? 'a transaction' : `the transaction ${producer.transactionalId} of ${nameOf(producer.client)}`;
+  const isAbandoned = producer?.isConnected === false;
+  const { endTransaction, transactionalId } = termsOf(producer?.client ?? { family: 'other' });
+  return [
+    found(reader?.client ?? producer?.client, {
+      code: 'open-transaction',
+      status: reader !== undefined && isAbandoned ? 'warning' : 'note',
+      groupId: reader?.groupId ?? null,
+      transactionalId: producer?.transactionalId ?? null,
+      topic,
+      partition,
+      offset,
+      text: `${who} cannot read the ${count(highWatermark - offset, 'record')} from offset ${offset} of ${partitionName(log)}, because ${whose} has been open for ${seconds(nowMs - transaction.sinceMs)}.${isAbandoned ? ' Its producer has disconnected.' : ''}`,
+      advice: isAbandoned
+        ? `Call ${endTransaction} before the producer exits. The transaction is aborted when it times out, or when a producer with the same ${transactionalId} starts.`
+        : `End the transaction with ${endTransaction}.`,
+    }),
+  ];
+}

@@ -1,0 +1,54 @@
+import { groupByTopic } from '../../../../protocol/topic-partition.ts';
+import { type GroupView, RECENT_MS } from '../evidence.ts';
+import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
+import { type Detector, found } from './detector.ts';
+
+const MIN_REBALANCES = 4;
+/** Instances live longer than this between rolling restarts. */
+const SHORT_LIFE_MS = 10_000;
+
+/** One client keeps making a group rebalance, by joining and leaving or by switching its subscription. */
+export const rebalanceLoop: Detector = ({ groups, nowMs }) =>
+  groups.flatMap((group) => {
+    const { groupId, history } = group;
+    const common = { code: 'rebalance-loop', status: 'warning', groupId } as const;
+    const flapping = mostOften(history.flaps.filter(({ atMs }) => nowMs - atMs < RECENT_MS));
+    if (flapping !== undefined) {
+      const { client } = flapping[0]!;
+      return found(client, {
+        ...common,
+        text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription back and forth ${flapping.length} times within a minute.`,
+        advice: 'Subscribe once, to all topics. To stop reading a topic for a while, pause its partitions.',
+      });
+    }
+    const visits = shortVisits(group, nowMs);
+    if (visits === undefined) return [];
+    const { client } = visits[0]!;
+    return found(client, {
+      ...common,
+      text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${visits.length} times within a minute. Each rebalance interrupts the other members.`,
+      advice: `Check whether it is crashing. Otherwise, keep one consumer open instead of creating a new one for each task, or give it its own ${termsOf(client).groupId}.`,
+    });
+  });
+
+/** The short memberships of one application, if another member has sat through them, as none does in a rolling restart. */
+function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {
+  const stayedSinceMs = memberships.reduce(
+    (min, { end, joinedMs }) => (end === null ? Math.min(min, joinedMs) : min),
+    Number.POSITIVE_INFINITY,
+  );
+  const short = memberships.filter(
+    ({ joinedMs, endedMs }) =>
+      endedMs !== null && joinedMs > stayedSinceMs && endedMs - joinedMs < SHORT_LIFE_MS && nowMs - endedMs < RECENT_MS,
+  );
+  // Instances that came and went together were one scaling event.
+  const consecutive = short
+    .toSorted((a, b) => a.joinedMs - b.joinedMs)
+    .filter(({ joinedMs }, at, sorted) => at === 0 || joinedMs >= sorted[at - 1]!.endedMs!);
+  return mostOften(consecutive);
+}
+
+function mostOften<T extends { readonly client: Sender }>(events: readonly T[]): T[] | undefined {
+  const byApplication = groupByTopic(events.map((event) => [applicationOf(event.client), event] as const));
+  return byApplication.map(([, own]) => own).find(({ length }) => length >= MIN_REBALANCES);
+}

@@ -1,0 +1,61 @@
+import type { Evidence, MissingTopic } from '../evidence.ts';
+import { nameOf } from '../libraries.ts';
+import { count, type Detector, type Found, found, isSettled } from './detector.ts';
+
+/** One lookup of a topic may only be a check whether it exists. */
+const MIN_LOOKUPS = 3;
+
+/** A client uses a topic that does not exist, or subscribes to an empty topic next to a similar one with records. */
+export const wrongTopic: Detector = (evidence) => {
+  const { nowMs, settleMs, groups, missingTopics, similar } = evidence;
+  const findings = missingTopics
+    .filter(({ sinceMs }) => nowMs - sinceMs >= settleMs)
+    .filter(({ groupId, requests, topic }) => groupId !== null || (requests >= MIN_LOOKUPS && similar.has(topic)))
+    .map((lookup) => missing(lookup, evidence));
+  for (const group of groups) {
+    if (!isSettled(group, evidence)) continue;
+    const { groupId, members } = group;
+    const subscribers = new Map(
+      members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])),
+    );
+    for (const [topic, client] of subscribers) {
+      const other = similar.get(topic);
+      if (other !== undefined && subscribers.has(other)) continue;
+      const records = other === undefined ? 0 : (evidence.written(other) ?? 0);
+      if (evidence.partitionCount(topic) === undefined) findings.unshift(missing({ client, topic, groupId }, evidence));
+      else if (other !== undefined && records > 0 && evidence.written(topic) === 0) {
+        findings.push(
+          found(client, {
+            code: 'empty-topic',
+            status: 'note',
+            groupId,
+            topic,
+            topics: [topic, other],
+            text: `${nameOf(client)} subscribes to ${topic}, which has never had a record, while ${other} has had ${count(records, 'record')}.`,
+            advice:
+              'If one of the names is a typo, correct it. A misspelled topic is created automatically on first use.',
+          }),
+        );
+      }
+    }
+  }
+  return findings;
+};
+
+function missing(
+  { client, topic, groupId }: Pick<MissingTopic, 'client' | 'topic' | 'groupId'>,
+  evidence: Evidence,
+): Found {
+  const other = evidence.similar.get(topic);
+  const create = `samsa topic create ${topic}`;
+  return found(client, {
+    code: 'missing-topic',
+    // An application may start before its topics are created.
+    status: other === undefined ? 'note' : 'warning',
+    groupId,
+    topic,
+    topics: other === undefined ? [topic] : [topic, other],
+    text: `${nameOf(client)} is waiting for the topic ${topic}, which does not exist.`,
+    advice: other === undefined ? `Create it with: ${create}` : `Did you mean ${other}? If not, run: ${create}`,
+  });
+}

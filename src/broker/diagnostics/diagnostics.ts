@@ -1,0 +1,218 @@
+/**
+ * Explains applications' mistakes (ADR 0135). It observes requests, collects bounded evidence, and runs the detectors
+ * on demand. With `samsa.diagnostics=full`, it also runs them while clients are active, and logs what they find.
+ */
+import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
+import type { ApplicationFinding, ConnectedClient } from '../../../protocol/diagnostics.ts';
+import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
+import { DESCRIBE_CONFIGS, type describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
+import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { ConfigEntry } from '../config/describe.ts';
+import type { ObservedRequest, RequestObserver } from '../dispatch/observation.ts';
+import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
+import { senderOf } from './collectors/clients.ts';
+import { Collectors } from './collectors/collectors.ts';
+import { DeadMembers } from './dead-members.ts';
+import { detect } from './detectors/detect.ts';
+import type { Found } from './detectors/detector.ts';
+import { FindingLog } from './finding-log.ts';
+import { Gatherer } from './gather.ts';
+import type { DiagnosticsPorts } from './ports.ts';
+import { queryIn, type Reports, respond } from './queries.ts';
+import type { TraceLog } from './trace.ts';
+import { Tracer } from './tracer.ts';
+
+const LOGGER = 'samsa.findings';
+const EXAMINE_MS = 2000;
+/** Some findings need this long to appear after a client's last request. */
+const ACTIVE_MS = 15_000;
+/** How old a result may be, so that clients cannot keep the broker examining. */
+const QUERY_AGE_MS = 1000;
+const METRICS_AGE_MS = 15_000;
+/** The client IDs of brokers on the inter-broker listener, and of the broker's own in-process clients. */
+const NODE_CLIENT_ID = /^broker-\d+(-|$)/;
+const OWN_CLIENT_ID = /^(broker-\d+-|samsa-(embedded|init)$)/;
+
+/** The state that an embedded broker or cluster keeps across its brokers and their restarts. */
+export interface TestDiagnostics {
+  readonly trace: TraceLog;
+  readonly findings: FindingLog;
+  /** Real time, if the broker's `livenessClock` is not. */
+  readonly clock?: Clock;
+}
+
+export class Diagnostics implements RequestObserver {
+  readonly #ports: DiagnosticsPorts;
+  readonly #logger: Logger;
+  readonly #collectors: Collectors;
+  readonly #gatherer: Gatherer;
+  readonly #tracer: Tracer;
+  readonly #log: FindingLog;
+  readonly #deadMembers: DeadMembers | undefined;
+  readonly #isWatching: boolean;
+  /** Whether each connection is an application's, as decided at its first request. */
+  readonly #isApplication = new WeakMap<ClientSession, boolean>();
+  #latest: { readonly findings: readonly ApplicationFinding[]; readonly atMs: number } | undefined;
+  #examining: Promise<readonly ApplicationFinding[]> | undefined;
+  #timer: Timer | undefined;
+  #activeMs = 0;
+  #resets = 0;
+  #isClosed = false;
+
+  constructor(ports: DiagnosticsPorts, tests?: TestDiagnostics) {
+    const { config, loggers } = ports;
+    this.#ports = ports;
+    this.#logger = loggers.named(LOGGER);
+    this.#isWatching = config.samsaDiagnostics === 'full';
+    // A terminal shows only warnings by default, but notes are what a developer is looking for.
+    if (this.#isWatching && tests === undefined && config.samsaLogLevel === 'warn') loggers.setLevel(LOGGER, 'INFO');
+    this.#log = tests?.findings ?? new FindingLog();
+    this.#tracer = new Tracer(ports, tests?.trace);
+    this.#collectors = new Collectors(ports, (member) => {
+      if (!this.#isClosed) this.#deadMembers?.disconnected(member);
+    });
+    this.#gatherer = new Gatherer(ports, this.#collectors);
+    if (config.samsaGroupRemoveDisconnectedMembers)
+      this.#deadMembers = new DeadMembers(ports, this.#collectors, this.#logger);
+  }
+
+  received(observed: ObservedRequest): void {
+    if (this.#tracer.isOn) this.#tracer.received(observed);
+    const { request } = observed;
+    if (!('memberId' in request && 'groupId' in request) || typeof request.groupId !== 'string') return;
+    if (!this.#isFromApplication(observed)) return;
+    this.#collectors.received(observed, request.groupId, this.#ports.clock.monotonic());
+    const isJoin =
+      observed.is(JOIN_GROUP) ||
+      (observed.is(CONSUMER_GROUP_HEARTBEAT) && observed.request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH);
+    if (isJoin) this.#deadMembers?.joining(request.groupId, String(request.memberId));
+  }
+
+  completed(observed: ObservedRequest): void {
+    if (!this.#isFromApplication(observed) || observed.is(ENVELOPE)) return;
+    if (observed.is(DESCRIBE_CONFIGS) && queryIn(observed.request) !== undefined) return;
+    const nowMs = this.#ports.clock.monotonic();
+    if (this.#tracer.isOn) this.#tracer.completed(observed, nowMs);
+    this.#collectors.completed(observed, nowMs);
+    if (this.#isWatching) this.#watch(nowMs);
+  }
+
+  #isFromApplication({ context, connection }: ObservedRequest): boolean {
+    let isApplication = this.#isApplication.get(context.session);
+    if (isApplication === undefined) {
+      const { clientId, listenerName } = context;
+      isApplication = connection.id.startsWith('local-')
+        ? !OWN_CLIENT_ID.test(clientId)
+        : !(listenerName === this.#ports.config.interBrokerListenerName && NODE_CLIENT_ID.test(clientId));
+      this.#isApplication.set(context.session, isApplication);
+    }
+    return isApplication;
+  }
+
+  /** Called for a client that ends before its first request, because only one side uses TLS. */
+  tlsMismatch(listener: string, host: string, listenerHasTls: boolean): void {
+    this.#collectors.mismatched(senderOf('', host), listener, listenerHasTls ? 'needs TLS' : 'has no TLS');
+    if (this.#isWatching) this.#watch(this.#ports.clock.monotonic());
+  }
+
+  /** An idle broker runs no timer. */
+  #watch(nowMs: number): void {
+    this.#activeMs = nowMs;
+    if (this.#timer === undefined) this.#schedule();
+  }
+
+  #schedule(): void {
+    const { clock } = this.#ports;
+    if (this.#isClosed) return;
+    this.#timer = clock.after(EXAMINE_MS, async () => {
+      await this.#refresh();
+      this.#timer = undefined;
+      if (clock.monotonic() - this.#activeMs < ACTIVE_MS) this.#schedule();
+    });
+  }
+
+  #refresh(): Promise<unknown> {
+    return this.#recent(0).catch((err) => {
+      if (!this.#isClosed) this.#logger.error({ err }, 'failed to examine the applications');
+    });
+  }
+
+  /** Examines the applications now. */
+  async findings(): Promise<readonly ApplicationFinding[]> {
+    const { clock } = this.#ports;
+    const resets = this.#resets;
+    const found = await this.#detect(false);
+    if (resets !== this.#resets || this.#isClosed) return [];
+    const findings = this.#log.record(found, clock.now(), ({ status, code, text, advice }) => {
+      if (this.#isWatching) this.#logger[status === 'warning' ? 'warn' : 'info']({ code }, `${text} ${advice}`);
+    });
+    this.#latest = { findings, atMs: clock.monotonic() };
+    return findings;
+  }
+
+  /** Like `findings`, but includes states that have only just begun. For a test whose wait has already failed. */
+  suspicions(): Promise<Found[]> {
+    return this.#detect(true);
+  }
+
+  async #detect(isUrgent: boolean): Promise<Found[]> {
+    if (this.#ports.config.samsaDiagnostics === 'off') return [];
+    return detect(await this.#gatherer.gather(isUrgent));
+  }
+
+  async #recent(maxAgeMs: number): Promise<readonly ApplicationFinding[]> {
+    const latest = this.#latest;
+    if (latest !== undefined && this.#ports.clock.monotonic() - latest.atMs < maxAgeMs) return latest.findings;
+    this.#examining ??= this.findings().finally(() => {
+      this.#examining = undefined;
+    });
+    return this.#examining;
+  }
+
+  /** The findings of the latest examination, for metrics. If they are old, the next call returns newer ones. */
+  latestFindings(): readonly ApplicationFinding[] {
+    const { findings = [], atMs = Number.NEGATIVE_INFINITY } = this.#latest ?? {};
+    if (this.#ports.clock.monotonic() - atMs >= METRICS_AGE_MS) void this.#refresh();
+    return findings;
+  }
+
+  clients(): ConnectedClient[] {
+    const { clock } = this.#ports;
+    return this.#collectors.clients.describe(clock.monotonic(), clock.now());
+  }
+
+  /** Returns undefined unless the request is a diagnostics query (see `protocol/diagnostics.ts`). */
+  respondTo(
+    request: Decoded<typeof describeConfigsRequest>,
+    context: RequestContext,
+  ): Promise<ConfigEntry[]> | undefined {
+    const query = queryIn(request);
+    if (query === undefined || this.#ports.config.samsaDiagnostics === 'off') return undefined;
+    const reports: Reports = {
+      findings: () => this.#recent(QUERY_AGE_MS),
+      clients: () => this.clients(),
+      trace: (filter) => this.#tracer.read(filter),
+      evidence: (topics, clientIds) => this.#gatherer.asLeader(topics, clientIds),
+    };
+    return respond(query, reports, this.#ports.authorizer, context);
+  }
+
+  /** Forgets all evidence, for a test broker's reset. */
+  reset(): void {
+    this.#resets++;
+    this.#latest = undefined;
+    this.#collectors.reset();
+    this.#log.clear();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#tracer.close();
+    this.#deadMembers?.close();
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * Everything that detectors know. The collectors record it as requests complete, and `gather.ts` adds the state of
+ * groups and logs. All times are on this broker's monotonic clock, in milliseconds.
+ */
+import type { ErrorName } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Sender } from './libraries.ts';
+
+/** How one connection has been fetching one partition. */
+export interface Read {
+  readonly client: Sender;
+  readonly firstOffset: number;
+  readonly firstMs: number;
+  /** The number of offsets before `firstOffset`, if the client had asked for the latest offset; otherwise 0. */
+  readonly skipped: number;
+  /** The offset of the latest fetch. */
+  offset: number;
+  isReadCommitted: boolean;
+  /** The fetch offset of the latest response with records, or −1. */
+  deliveredOffset: number;
+  firstDeliveryMs: number | null;
+  /** The offset that the client last went back to, how often it did, and when. */
+  rewind: { readonly offset: number; readonly count: number; readonly atMs: number } | null;
+  /** A fetch below the log start offset. `wasReading` if the connection had received records before. */
+  outOfRange: {
+    readonly offset: number;
+    readonly logStartOffset: number;
+    readonly wasReading: boolean;
+    readonly atMs: number;
+  } | null;
+  closedMs: number | null;
+}
+
+/** The transaction that holds back a partition's last stable offset. */
+export interface OpenTransaction {
+  readonly sinceMs: number;
+  /** Null if it began before this broker started or became leader. */
+  readonly producer: {
+    readonly client: Sender;
+    readonly transactionalId: string;
+    readonly isConnected: boolean;
+  } | null;
+}
+
+export interface PartitionView extends TopicPartition {
+  readonly logStartOffset: number;
+  readonly lastStableOffset: number;
+  readonly highWatermark: number;
+  /** Whether it has had transactions, whose markers occupy offsets. */
+  readonly isTransactional: boolean;
+  readonly transaction: OpenTransaction | null;
+  readonly reads: readonly Read[];
+}
+
+/** A member ID from its join until it is gone. */
+export interface Membership {
+  readonly memberId: string;
+  readonly client: Sender;
+  readonly joinedMs: number;
+  endedMs: number | null;
+  /** `replaced`: the same connection joined again with a new member ID. */
+  end: 'left' | 'disconnected' | 'replaced' | null;
+}
+
+/** A member's request for a partition's committed offset, which it makes whenever it is assigned the partition. */
+export interface Start {
+  readonly member: Membership;
+  /** −1 if nothing was committed. */
+  readonly offset: number;
+  readonly atMs: number;
+  /** Earlier starts at the same offset that followed a rebalance. */
+  readonly rejoins: number;
+  /** Earlier starts at the same offset whose member then exited. */
+  readonly restarts: number;
+}
+
+/** A member that lost its partitions because it was busy for too long. */
+export interface Timeout {
+  readonly client: Sender;
+  readonly kind: 'poll' | 'session';
+  readonly timeoutMs: number;
+  readonly atMs: number;
+}
+
+export interface GroupHistory {
+  /** The live members, and the latest ones that are gone. */
+  readonly memberships: readonly Membership[];
+  readonly changedMs: number;
+  readonly timeout: Timeout | null;
+  /** When a member last changed its subscription back to an earlier one, oldest first. */
+  readonly flaps: readonly { readonly client: Sender; readonly atMs: number }[];
+  /** The latest complete measurement of commits that advance a single offset by one. */
+  readonly singleCommits: { readonly client: Sender; readonly perSecond: number; readonly atMs: number } | null;
+}
+
+export interface MemberView {
+  readonly memberId: string;
+  readonly client: Sender;
+  /** Null for a subscription by a pattern that the broker evaluates. */
+  readonly topics: readonly string[] | null;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface GroupView {
+  readonly groupId: string;
+  /** Kafka Streams and Connect manage their own assignments and commits. */
+  readonly isManaged: boolean;
+  readonly isStable: boolean;
+  /** The subscriptions and assignments of a classic group are known only while it is stable. */
+  readonly members: readonly MemberView[];
+  /** Every partition that is assigned, has a committed offset, or was recently started. */
+  readonly partitions: readonly GroupPartition[];
+  readonly history: GroupHistory;
+}
+
+export interface GroupPartition extends TopicPartition {
+  readonly committed: number | null;
+  readonly owner: MemberView | undefined;
+  readonly start: Start | undefined;
+  /** Undefined if the leader did not respond. */
+  readonly log: PartitionView | undefined;
+}
+
+/** Something that a producer did, and that remains a finding for a while. */
+export type Incident = { readonly client: Sender; readonly atMs: number } & (
+  | ({
+      readonly kind: 'rejected';
+      readonly error: ErrorName;
+      readonly message: string;
+      readonly bytes: number;
+      readonly maxBytes: number;
+      readonly records: number;
+    } & TopicPartition)
+  /** `by` is null unless this broker saw another connection take over the ID. */
+  | { readonly kind: 'fenced'; readonly transactionalId: string; readonly by: Sender | null }
+  /** `closedMs`: when connections that produced a single record were closed. */
+  | { readonly kind: 'short-lived'; readonly topic: string; readonly closedMs: readonly number[] }
+  /** `schemaId` is null for a value without one. */
+  | ({ readonly kind: 'value'; readonly offset: number; readonly schemaId: number | null } & TopicPartition)
+  | { readonly kind: 'listener'; readonly listener: string; readonly mismatch: Mismatch }
+);
+
+export type Mismatch = 'needs TLS' | 'has no TLS' | 'needs SASL' | 'has no SASL';
+
+/** Where one producer has recently sent keys of one topic. */
+export interface KeySample {
+  readonly client: Sender;
+  readonly topic: string;
+  readonly partitionCount: number;
+  /** The well-known hash functions that explain every sampled record. */
+  readonly partitioners: readonly ('murmur2' | 'crc32')[];
+  /** Whether it has sent one key to several partitions itself. */
+  readonly isSpreading: boolean;
+  readonly keys: readonly (readonly [hash: number, partition: number, offset: number])[];
+  readonly atMs: number;
+}
+
+/** A client that has requested metadata, and nothing that needs a leader or coordinator. */
+export interface Bootstrap {
+  readonly client: Sender;
+  /** The addresses that it was given. */
+  readonly advertised: readonly string[];
+  readonly groupId: string | null;
+  readonly sinceMs: number;
+  readonly lastMs: number;
+  readonly requests: number;
+  readonly isConnected: boolean;
+}
+
+/** A topic that a client asked for and that still does not exist. */
+export interface MissingTopic {
+  readonly client: Sender;
+  readonly topic: string;
+  readonly groupId: string | null;
+  readonly sinceMs: number;
+  readonly requests: number;
+}
+
+export interface Evidence {
+  readonly nowMs: number;
+  /** How long a state must have lasted to be reported. It is 0 for a test whose wait has already failed. */
+  readonly settleMs: number;
+  /** The groups that this broker coordinates. */
+  readonly groups: readonly GroupView[];
+  /** The partitions that this broker leads and that have an open transaction. */
+  readonly blocked: readonly PartitionView[];
+  readonly incidents: readonly Incident[];
+  /** The samples of all brokers, for the topics that this broker has sampled. */
+  readonly keys: readonly KeySample[];
+  readonly bootstraps: readonly Bootstrap[];
+  readonly missingTopics: readonly MissingTopic[];
+  /** Undefined if the topic does not exist. */
+  partitionCount(topic: string): number | undefined;
+  /** The sum of the end offsets. Undefined if it is unknown. */
+  written(topic: string): number | undefined;
+  /** For a missing or empty topic, an existing topic whose name differs by a typo. */
+  readonly similar: ReadonlyMap<string, string>;
+  /** The contents of the schema registry. Undefined if there is none, or if it could not be read. */
+  readonly schemas: { readonly subjects: ReadonlySet<string>; readonly ids: ReadonlySet<number> } | undefined;
+}
+
+/** How long an event remains a finding after it last happened. */
+export const RECENT_MS = 60_000;

@@ -1,0 +1,352 @@
+/**
+ * Assembles the evidence for the detectors. A group's coordinator sees its members and commits, but only the partition
+ * leaders see what it reads, so the coordinator asks them.
+ */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { decodeDiagnostics, diagnosticsKey } from '../../../protocol/diagnostics.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
+import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { readableAssignment, readSubscription } from '../../client/groups/consumer-protocol.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
+import { isInternalTopic } from '../../common/config/system-topics.ts';
+import type { ListedGroup } from '../coordinator/group/requests.ts';
+import type { Partition } from '../replication/partition.ts';
+import { senderOf } from './collectors/clients.ts';
+import type { Collectors } from './collectors/collectors.ts';
+import { MAX_NAME_CHARS } from './collectors/recent.ts';
+import type { Evidence, GroupView, KeySample, MemberView, PartitionView, Read } from './evidence.ts';
+import type { DiagnosticsPorts } from './ports.ts';
+import { similarTopic } from './similar-topic.ts';
+
+const SETTLE_MS = 5000;
+const PEER_TIMEOUT_MS = 1000;
+/** Limits on the work of one examination. Whatever exceeds them is not examined. */
+const MAX_GROUPS = 1000;
+const MAX_PARTITIONS = 20_000;
+const MAX_BLOCKED = 100;
+const MAX_TYPO_SEARCHES = 20;
+
+/** What one broker knows about some topics and clients. */
+interface LeaderEvidence {
+  readonly nowMs: number;
+  readonly partitions: readonly PartitionView[];
+  readonly keys: readonly KeySample[];
+  /** Those of the requested client IDs that have connected to it. */
+  readonly clientIds: readonly string[];
+}
+
+type Described = Pick<GroupView, 'groupId' | 'isManaged' | 'isStable' | 'members'>;
+
+export class Gatherer {
+  readonly #ports: DiagnosticsPorts;
+  readonly #collectors: Collectors;
+  /** The brokers that have yet to respond to a query that has timed out. They get no further queries until they do. */
+  readonly #late = new Set<number>();
+
+  constructor(ports: DiagnosticsPorts, collectors: Collectors) {
+    this.#ports = ports;
+    this.#collectors = collectors;
+  }
+
+  /** @param isUrgent whether to report states that have not lasted yet */
+  async gather(isUrgent: boolean): Promise<Evidence> {
+    const { clock, image } = this.#ports;
+    const { clients, incidents: recorded, lookups, members, samples, schemas } = this.#collectors;
+    const described = await this.#describeGroups();
+    const subscribed = new Set(described.flatMap((group) => group.members.flatMap(({ topics }) => topics ?? [])));
+    const sampled = new Set(samples.keys(clock.monotonic()).map(({ topic }) => topic));
+    const committed = [...(await this.#offsetsOf(described)).values()].flat().map(({ topic }) => topic);
+    const started = described.flatMap(({ groupId }) => members.group(groupId)?.started ?? []).map(({ topic }) => topic);
+    const assigned = described
+      .flatMap((group) => group.members.flatMap(({ partitions }) => partitions))
+      .map(({ topic }) => topic);
+    const bootstraps = lookups.bootstraps(clients.all(clock.monotonic()));
+    const clientIds = bootstraps.map(({ client }) => client.clientId);
+    const first = await this.#fromLeaders(
+      [...new Set([...subscribed, ...assigned, ...started, ...sampled, ...committed])],
+      clientIds,
+    );
+    const logs = new Map(first.partitions.map((log) => [partitionName(log), log]));
+    const partitionCount = (topic: string) => image().topicsByName.get(topic)?.partitions.size;
+    const written = (topic: string): number | undefined => {
+      const ends = Array.from({ length: partitionCount(topic) ?? 1 }, (_, partition) => {
+        return logs.get(partitionName({ topic, partition }))?.highWatermark ?? Number.NaN;
+      });
+      const sum = ends.reduce((a, b) => a + b);
+      return Number.isNaN(sum) ? undefined : sum;
+    };
+
+    const missingTopics = lookups.missingTopics(clock.monotonic()).filter(({ topic }) => !partitionCount(topic));
+    const unused = [...subscribed].filter((topic) => !partitionCount(topic) || written(topic) === 0);
+    const similar = await this.#findSimilar([...missingTopics.map(({ topic }) => topic), ...unused]);
+    const unknown = [...similar.values()].filter((topic) => written(topic) === undefined);
+    for (const log of (await this.#fromLeaders(unknown, [])).partitions) logs.set(partitionName(log), log);
+
+    // Read the offsets after the logs. Kafka Streams deletes records as soon as it has committed them.
+    const offsets = await this.#offsetsOf(described);
+    // Read the registry after taking the incidents, so that it has every schema that their records can refer to.
+    const incidents = recorded.all(clock.monotonic());
+    let registry: Evidence['schemas'];
+    if (incidents.some(({ kind }) => kind === 'value')) {
+      const reading = schemas.read().then((read) => {
+        registry = read;
+      });
+      await waitAtMost(clock, PEER_TIMEOUT_MS, reading);
+    }
+    const nowMs = clock.monotonic();
+    return {
+      nowMs,
+      settleMs: isUrgent ? 0 : SETTLE_MS,
+      groups: described.flatMap((group) =>
+        offsets.has(group.groupId) ? [this.#viewOf(group, offsets.get(group.groupId)!, logs)] : [],
+      ),
+      blocked: this.#blocked(nowMs),
+      incidents,
+      keys: first.keys.filter(({ topic }) => sampled.has(topic)),
+      bootstraps: bootstraps.filter(({ client }) => first.isComplete && !first.elsewhere.has(client.clientId)),
+      missingTopics,
+      partitionCount,
+      written,
+      similar,
+      schemas: registry,
+    };
+  }
+
+  /** Describes the partitions of `topics` that this broker leads. */
+  asLeader(topics: readonly string[], clientIds: readonly string[]): LeaderEvidence {
+    const { clock, image, replicas } = this.#ports;
+    const { reads, samples, clients } = this.#collectors;
+    const nowMs = clock.monotonic();
+    const byPartition = topics.length === 0 ? new Map<string, Read[]>() : reads.byPartition(nowMs);
+    const wanted = new Set(topics);
+    const partitions: PartitionView[] = [];
+    for (const topic of wanted) {
+      for (const index of image().topicsByName.get(topic)?.partitions.keys() ?? []) {
+        const partition = replicas.find(topic, index);
+        if (partition?.isLeader && partitions.length < MAX_PARTITIONS)
+          partitions.push(this.#logOf(partition, byPartition, nowMs));
+      }
+    }
+    const known = new Set(clientIds.length === 0 ? [] : clients.all(nowMs).map(({ sender }) => sender.clientId));
+    const keys = samples.keys(nowMs).filter(({ topic }) => wanted.has(topic));
+    return { nowMs, partitions, keys, clientIds: clientIds.filter((clientId) => known.has(clientId)) };
+  }
+
+  #logOf(partition: Partition, reads: ReadonlyMap<string, Read[]>, nowMs: number): PartitionView {
+    const { topicPartition, topicId, log } = partition;
+    return {
+      ...topicPartition,
+      logStartOffset: log.logStartOffset,
+      lastStableOffset: log.lastStableOffset,
+      highWatermark: log.highWatermark,
+      isTransactional: hasMarkers(log),
+      transaction: this.#collectors.writes.openTransaction(partition, nowMs),
+      reads: reads.get(partitionKey({ topicId, partition: topicPartition.partition })) ?? [],
+    };
+  }
+
+  #blocked(nowMs: number): PartitionView[] {
+    const blocked: PartitionView[] = [];
+    for (const partition of this.#ports.replicas.all()) {
+      const { isLeader, log, topicPartition } = partition;
+      if (!isLeader || log.lastStableOffset >= log.highWatermark || isInternalTopic(topicPartition.topic)) continue;
+      if (blocked.push(this.#logOf(partition, new Map(), nowMs)) === MAX_BLOCKED) break;
+    }
+    return blocked;
+  }
+
+  async #fromLeaders(topics: readonly string[], clientIds: readonly string[]) {
+    const { image, config } = this.#ports;
+    const peers = [...image().brokers.values()].filter(({ id, fenced }) => id !== config.nodeId && !fenced);
+    const responses = await Promise.all(
+      peers.map(({ id }) => {
+        const isLed = (topic: string): boolean =>
+          [...(image().topicsByName.get(topic)?.partitions.values() ?? [])].some(({ leader }) => leader === id);
+        return this.#ask(id, topics.filter(isLed), clientIds);
+      }),
+    );
+    const remote = responses.flatMap((each) => each ?? []);
+    const all = [this.asLeader(topics, []), ...remote];
+    return {
+      partitions: all.flatMap(({ partitions }) => partitions),
+      keys: all.flatMap(({ keys }) => keys),
+      elsewhere: new Set(remote.flatMap((each) => each.clientIds)),
+      isComplete: !responses.includes(null),
+    };
+  }
+
+  /** Resolves to null if the broker does not respond in time, or runs Apache Kafka. */
+  async #ask(id: number, topics: readonly string[], clientIds: readonly string[]): Promise<LeaderEvidence[] | null> {
+    const { clock, brokerClient } = this.#ports;
+    const keys = [
+      ...inPieces(topics).map((piece) => diagnosticsKey({ report: 'evidence', topics: piece, clientIds: [] })),
+      ...inPieces(clientIds).map((piece) => diagnosticsKey({ report: 'evidence', topics: [], clientIds: piece })),
+    ];
+    if (keys.length === 0) return [];
+    if (this.#late.has(id)) return null;
+    const send = async (key: string): Promise<LeaderEvidence> => {
+      const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: `${id}`, configurationKeys: [key] }];
+      const { results } = await brokerClient.send(id, DESCRIBE_CONFIGS, { resources }, 'diagnostics');
+      const evidence = decodeDiagnostics<LeaderEvidence>(results[0]?.configs ?? []);
+      if (evidence === null) throw new KafkaError('UNSUPPORTED_VERSION', `broker ${id} has no diagnostics`);
+      shiftTimes(evidence, clock.monotonic() - evidence.nowMs);
+      return evidence;
+    };
+    let found: LeaderEvidence[] | null | undefined;
+    const asking = Promise.all(keys.map(send))
+      // A detector that lacks evidence finds nothing. Health checks report the unreachable broker.
+      .catch(() => null)
+      .then((responses) => {
+        found = responses;
+        this.#late.delete(id);
+      });
+    await waitAtMost(clock, PEER_TIMEOUT_MS, asking);
+    if (found === undefined) this.#late.add(id);
+    return found ?? null;
+  }
+
+  async #findSimilar(topics: readonly string[]): Promise<Map<string, string>> {
+    const similar = new Map<string, string>();
+    const slices = this.#ports.scheduler.slices().begin();
+    for (const topic of [...new Set(topics)].slice(0, MAX_TYPO_SEARCHES)) {
+      if (slices.isOver) await slices.pause();
+      const other =
+        topic.length > MAX_NAME_CHARS ? undefined : similarTopic(topic, this.#ports.image().topicsByName.keys());
+      if (other !== undefined) similar.set(topic, other);
+    }
+    return similar;
+  }
+
+  async #describeGroups(): Promise<Described[]> {
+    const { groups, scheduler } = this.#ports;
+    const listed = (await groups.list().catch(unlessMoved([]))).filter(
+      ({ groupId, groupType, protocolType }) =>
+        groupId.length <= MAX_NAME_CHARS && groupType !== 'share' && ['consumer', 'streams', ''].includes(protocolType),
+    );
+    listed.sort((a, b) => Number(a.groupState === 'Empty') - Number(b.groupState === 'Empty'));
+    const described: Described[] = [];
+    const slices = scheduler.slices().begin();
+    for (const group of listed.slice(0, MAX_GROUPS)) {
+      if (slices.isOver) await slices.pause();
+      described.push(...(await this.#describe(group).then((one) => [one], unlessMoved([]))));
+    }
+    return described;
+  }
+
+  async #describe({ groupId, groupType, groupState }: ListedGroup): Promise<Described> {
+    const { groups } = this.#ports;
+    const tracked = this.#collectors.members.group(groupId);
+    const clientOf = (member: { memberId: string; clientId: string; clientHost: string }) =>
+      tracked?.members.get(member.memberId)?.client ?? senderOf(member.clientId, member.clientHost);
+    const isConnect = groupId.startsWith('connect-');
+    if (groupType === 'streams' || groupState === 'Empty')
+      return {
+        groupId,
+        isManaged: isConnect || groupType === 'streams',
+        isStable: groupState === 'Empty',
+        members: [],
+      };
+    if (groupType === 'classic') {
+      const group = await groups.describe(groupId);
+      const members = group.members.map((member) => ({
+        memberId: member.memberId,
+        client: clientOf(member),
+        topics: readSubscription(member.metadata),
+        partitions: readableAssignment(member.assignment),
+      }));
+      const isManaged = isConnect || group.protocolName === 'stream';
+      return { groupId, isManaged, isStable: group.groupState === 'Stable', members };
+    }
+    const group = await groups.describeConsumerGroup(groupId);
+    const members = group.members.map((member) => ({
+      memberId: member.memberId,
+      client: clientOf(member),
+      topics: member.subscribedTopicRegex ? null : member.subscribedTopicNames,
+      partitions: member.assignment.topicPartitions.flatMap(({ topicName: topic, partitions }) =>
+        partitions.map((partition) => ({ topic, partition })),
+      ),
+    }));
+    return { groupId, isManaged: isConnect, isStable: group.groupState === 'Stable', members };
+  }
+
+  async #offsetsOf(described: readonly Described[]) {
+    const offsets = new Map<string, readonly (TopicPartition & { readonly offset: number })[]>();
+    const slices = this.#ports.scheduler.slices().begin();
+    let count = 0;
+    for (const { groupId } of described) {
+      if (slices.isOver) await slices.pause();
+      const fetched = await this.#ports.groups.fetchOffsets(groupId, null).catch(unlessMoved(null));
+      if (fetched !== null) offsets.set(groupId, fetched);
+      count += fetched?.length ?? 0;
+      if (count > MAX_PARTITIONS) break;
+    }
+    return offsets;
+  }
+
+  #viewOf(
+    group: Described,
+    offsets: readonly (TopicPartition & { readonly offset: number })[],
+    logs: ReadonlyMap<string, PartitionView>,
+  ): GroupView {
+    const { members } = this.#collectors;
+    const committed = new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [partitionName(each), each]));
+    const owners = new Map<string, MemberView>();
+    const all = new Map<string, TopicPartition>(committed);
+    for (const member of group.members) for (const each of member.partitions) owners.set(partitionName(each), member);
+    const tracked = members.group(group.groupId);
+    for (const each of [...group.members.flatMap(({ partitions }) => partitions), ...(tracked?.started ?? [])])
+      all.set(partitionName(each), each);
+    const { changedMs = Number.NEGATIVE_INFINITY, timeout = null, flaps = [], singleCommits = null } = tracked ?? {};
+    return {
+      ...group,
+      partitions: Array.from(all, ([name, { topic, partition }]) => ({
+        topic,
+        partition,
+        committed: committed.get(name)?.offset ?? null,
+        owner: owners.get(name),
+        start: members.start(group.groupId, { topic, partition }),
+        log: logs.get(name),
+      })),
+      history: { memberships: [...(tracked?.members.values() ?? [])], changedMs, timeout, flaps, singleCommits },
+    };
+  }
+}
+
+function hasMarkers({ producers }: Partition['log']): boolean {
+  for (const { coordinatorEpoch } of producers.entries()) if (coordinatorEpoch >= 0) return true;
+  return false;
+}
+
+/** Handles the failure of a read from a group that has been deleted or has moved to another coordinator. */
+function unlessMoved<T>(fallback: T): (failure: unknown) => T {
+  return (failure) => {
+    if (failure instanceof KafkaError) return fallback;
+    throw failure;
+  };
+}
+
+/** Splits names into lists that fit in a config key. */
+function inPieces(names: readonly string[]): string[][] {
+  const pieces: string[][] = [];
+  let room = 0;
+  for (const name of names) {
+    const chars = JSON.stringify(name).length + 1;
+    if (chars > room) {
+      pieces.push([]);
+      room = MAX_NAME_LENGTH - 200;
+    }
+    pieces.at(-1)!.push(name);
+    room -= chars;
+  }
+  return pieces;
+}
+
+/** Converts the times in another broker's evidence to this broker's clock. Their names all end in `Ms`. */
+function shiftTimes(value: object, byMs: number): void {
+  for (const [name, inner] of Object.entries(value)) {
+    if (typeof inner === 'number' && name.endsWith('Ms')) Reflect.set(value, name, inner + byMs);
+    else if (typeof inner === 'object' && inner !== null) shiftTimes(inner, byMs);
+  }
+}

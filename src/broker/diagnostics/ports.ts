@@ -1,0 +1,31 @@
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
+import type { BrokerClient } from '../peers/broker-client.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { Authorizer } from '../security/authorizer.ts';
+
+/** What diagnostics use of the broker. Only `groups.leave` changes anything. */
+export interface DiagnosticsPorts {
+  readonly config: BrokerConfig;
+  /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly loggers: LoggerLevels;
+  readonly authorizer: Authorizer | null;
+  readonly image: () => MetadataImage;
+  readonly replicas: Pick<ReplicaManager, 'find' | 'all'>;
+  readonly groups: Pick<GroupCoordinator, 'list' | 'describe' | 'describeConsumerGroup' | 'fetchOffsets' | 'leave'>;
+  readonly brokerClient: Pick<BrokerClient, 'send'>;
+  /** Opens an anonymous in-process client, which the caller closes. */
+  readonly localClient: () => LocalClient;
+}
+
+/** Finds a topic that a request names either by name or by ID, depending on its version. */
+export function topicOf(image: MetadataImage, name: string | undefined, topicId?: string): TopicImage | undefined {
+  return name ? image.topicsByName.get(name) : image.topicsById.get(topicId ?? '');
+}

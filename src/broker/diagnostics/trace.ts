@@ -1,0 +1,141 @@
+/** Records decoded requests for `samsa trace`, tests and `kafka.request.logger`. */
+import type { RequestSummary, TracedRequest, TraceFilter, TracePage } from '../../../protocol/diagnostics.ts';
+import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
+import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
+import { inVersions } from '../../../protocol/schema/table.ts';
+import { Ring } from '../../common/collections/ring.ts';
+import type { ObservedRequest } from '../dispatch/observation.ts';
+
+const MAX_REQUESTS = 10_000;
+const MAX_CHARS = 8 * 1024 * 1024;
+/** Per request. A longer one keeps only the beginning of its summary. */
+const MAX_REQUEST_CHARS = 64 * 1024;
+const MAX_BODY_VALUES = 1000;
+
+/**
+ * The APIs whose bodies are shown. All others may carry credentials or config values, or might in a later version, and
+ * are only summarized.
+ */
+const WITH_BODIES =
+  /^(Produce|Fetch|ListOffsets|Metadata|Offset\w+|FindCoordinator|\w+Groups?|\w*Heartbeat|\w+GroupDescribe|ApiVersions|DeleteRecords|InitProducerId|\w+ToTxn|EndTxn|TxnOffsetCommit|ShareFetch|ShareAcknowledge)$/;
+/** Free text and configs from clients, which could quote a record or a secret. */
+const OMITTED_FROM_REQUESTS: ReadonlySet<string> = new Set([
+  'errorMessage',
+  'committedMetadata',
+  'topicConfigs',
+  'clientTags',
+]);
+
+export type Traced = Omit<TracedRequest, 'sequence'>;
+
+export function traced(observed: ObservedRequest, when: Pick<Traced, 'nodeId' | 'timestampMs' | 'durationMs'>): Traced {
+  const summary = observed.summary();
+  const body = (message: Message, value: object | null): object | null =>
+    value !== null && WITH_BODIES.test(summary.api) ? decoded(message, summary.apiVersion, value) : null;
+  const { api, request, response } = observed;
+  const ending = observed.is(END_TXN) ? { committed: observed.request.committed } : {};
+  return {
+    ...summary,
+    ...when,
+    ...ending,
+    request: body(api.request, request),
+    response: body(api.response, response),
+  };
+}
+
+/** Converts a message to JSON, with the size of each byte field instead of its content. Null if it is too large. */
+function decoded({ name: messageName, fields: top }: Message, version: number, message: object): object | null {
+  let left = MAX_BODY_VALUES;
+  const isOmitted = (name: string): boolean =>
+    messageName.endsWith('Request') ? OMITTED_FROM_REQUESTS.has(name) : name === 'metadata';
+  const struct = (fields: Fields, value: Readonly<Record<string, unknown>>): object => {
+    const json: Record<string, unknown> = {};
+    for (const name in fields) {
+      const field = fields[name]!;
+      if (value[name] !== undefined && inVersions(field.versions, version) && !isOmitted(name))
+        json[name] = convert(field, value[name]);
+    }
+    return json;
+  };
+  const convert = (field: Field, value: unknown): unknown => {
+    if (value === null || --left < 0) return null;
+    if (field.kind === 'bytes' || field.kind === 'records')
+      return `${[value].flat().reduce((sum: number, part) => sum + Object(part).length, 0)} bytes`;
+    if (Array.isArray(value)) return value.slice(0, left + 1).map((each) => convert(field, each));
+    const inner = field.fields ?? (typeof field.element === 'object' ? field.element : undefined);
+    if (inner !== undefined) return struct(inner, Object(value));
+    return typeof value === 'bigint' ? Number(value) : value;
+  };
+  const json = struct(top, Object(message));
+  return left < 0 ? null : json;
+}
+
+export function matches(request: RequestSummary, { clientId, topic, groupId, api, skipsIdle }: TraceFilter): boolean {
+  return (
+    (clientId === undefined || clientId === request.client.clientId) &&
+    (topic === undefined || request.topics.includes(topic)) &&
+    (groupId === undefined || groupId === request.groupId) &&
+    (api === undefined || api.toLowerCase() === request.api.toLowerCase()) &&
+    !(skipsIdle === true && isIdle(request))
+  );
+}
+
+function isIdle({ api, error, partitions }: RequestSummary): boolean {
+  if (error !== null) return false;
+  if (api === 'Fetch' || api === 'ShareFetch') return partitions.every(({ bytes }) => bytes === 0);
+  return api.endsWith('Heartbeat') && partitions.length === 0;
+}
+
+/** The latest requests. They are kept as JSON text, whose size is exact and which retains no request buffers. */
+export class TraceLog {
+  readonly #texts = new Ring<string>();
+  #chars = 0;
+  #last = 0;
+  /** The sequence number after which something was last left out. */
+  #gapAfter = -1;
+
+  add(request: Traced): void {
+    const entry = { sequence: ++this.#last, ...request };
+    let text = JSON.stringify(entry);
+    if (text.length > MAX_REQUEST_CHARS) {
+      const [topics, partitions] = [entry.topics.slice(0, 10), entry.partitions.slice(0, 10)];
+      text = JSON.stringify({ ...entry, topics, partitions, isTruncated: true, request: null, response: null });
+    }
+    this.#texts.push(text);
+    this.#chars += text.length;
+    while (this.#texts.length > MAX_REQUESTS || this.#chars > MAX_CHARS) {
+      this.#chars -= this.#texts.shift()!.length;
+      this.#gapAfter = Math.max(this.#gapAfter, this.#last - this.#texts.length - 1);
+    }
+  }
+
+  /** Notes that a request was not recorded. */
+  skip(): void {
+    this.#gapAfter = this.#last;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  /** @param limit the number of recorded requests to look at */
+  read(filter: TraceFilter, limit = MAX_REQUESTS): TracePage {
+    const { after = 0 } = filter;
+    const before = this.#last - this.#texts.length;
+    // A higher number than any was issued before the broker restarted.
+    const from = after > this.#last ? before : Math.max(after, before);
+    const next = Math.min(this.#last, from + limit);
+    const requests: TracedRequest[] = [];
+    for (let sequence = from; sequence < next; sequence++) {
+      const request: TracedRequest = JSON.parse(this.#texts.at(sequence - before)!);
+      if (matches(request, filter)) requests.push(request);
+    }
+    return { requests, next, hasGaps: after > 0 && (this.#gapAfter > after || after < before) };
+  }
+
+  /** Sequence numbers are not reused. */
+  clear(): void {
+    this.#texts.clear();
+    this.#chars = 0;
+  }
+}

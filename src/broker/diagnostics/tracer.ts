@@ -1,0 +1,88 @@
+/** Decides which requests are recorded. Outside tests, that is only while somebody is reading the trace. */
+import type { TraceFilter, TracePage } from '../../../protocol/diagnostics.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { ObservedRequest } from '../dispatch/observation.ts';
+import type { DiagnosticsPorts } from './ports.ts';
+import { matches, TraceLog, traced } from './trace.ts';
+
+const REQUEST_LOGGER = 'kafka.request.logger';
+/** Recording stops, and the trace is discarded, this long after it was last read. */
+const LEASE_MS = 10_000;
+const MAX_FILTERS = 16;
+/** Bounds what tracing costs a busy broker, and the size of one response. */
+const REQUESTS_PER_SECOND = 500;
+
+type Ports = Pick<DiagnosticsPorts, 'config' | 'clock' | 'loggers'>;
+
+export class Tracer {
+  readonly #ports: Ports;
+  readonly #log: TraceLog;
+  readonly #isAlwaysOn: boolean;
+  readonly #logger: Logger;
+  readonly #leases = new Map<string, { readonly filter: TraceFilter; readonly timer: Timer }>();
+  readonly #receivedMs = new WeakMap<ObservedRequest, number>();
+  #second = { startMs: Number.NEGATIVE_INFINITY, requests: 0 };
+
+  /** @param testLog if given, every request is recorded there */
+  constructor(ports: Ports, testLog: TraceLog | undefined) {
+    this.#ports = ports;
+    this.#log = testLog ?? new TraceLog();
+    this.#isAlwaysOn = testLog !== undefined;
+    this.#logger = ports.loggers.named(REQUEST_LOGGER);
+  }
+
+  get isOn(): boolean {
+    return this.#isAlwaysOn || this.#leases.size > 0 || this.#isLogging;
+  }
+
+  /** As in Kafka's logging configuration, the request logger does not inherit DEBUG from the root logger. */
+  get #isLogging(): boolean {
+    const level = this.#ports.loggers.ownLevel(REQUEST_LOGGER);
+    return level === 'DEBUG' || level === 'TRACE';
+  }
+
+  received(observed: ObservedRequest): void {
+    this.#receivedMs.set(observed, this.#ports.clock.monotonic());
+  }
+
+  completed(observed: ObservedRequest, nowMs: number): void {
+    const isWanted = this.#isAlwaysOn || this.#isLeased(observed, nowMs);
+    if (!isWanted && !this.#isLogging) return;
+    const { config, clock } = this.#ports;
+    const durationMs = Math.round(10 * (nowMs - (this.#receivedMs.get(observed) ?? nowMs))) / 10;
+    const request = traced(observed, { nodeId: config.nodeId, timestampMs: clock.now(), durationMs });
+    if (isWanted) this.#log.add(request);
+    if (this.#isLogging) this.#logger.debug({}, `Completed request:${JSON.stringify(request)}`);
+  }
+
+  #isLeased(observed: ObservedRequest, nowMs: number): boolean {
+    if (![...this.#leases.values()].some(({ filter }) => matches(observed.summary(), filter))) return false;
+    if (nowMs - this.#second.startMs >= 1000) this.#second = { startMs: nowMs, requests: 0 };
+    if (this.#second.requests++ < REQUESTS_PER_SECOND) return true;
+    this.#log.skip();
+    return false;
+  }
+
+  /** Returns the requests after `filter.after`, or none if it is not given, and keeps recording for a while. */
+  read({ after = this.#log.last, ...filter }: TraceFilter): TracePage {
+    const key = JSON.stringify(filter);
+    if (!this.#leases.has(key) && this.#leases.size >= MAX_FILTERS)
+      throw new KafkaError('POLICY_VIOLATION', `${MAX_FILTERS} traces are already running; try again in 10 s`);
+    this.#leases.get(key)?.timer.cancel();
+    const timer = this.#ports.clock.after(LEASE_MS, () => {
+      this.#leases.delete(key);
+      if (this.#leases.size === 0 && !this.#isAlwaysOn) this.#log.clear();
+    });
+    this.#leases.set(key, { filter, timer });
+    const page = this.#log.read({ ...filter, after }, REQUESTS_PER_SECOND);
+    // The brokers of a test cluster share one log.
+    return { ...page, requests: page.requests.filter(({ nodeId }) => nodeId === this.#ports.config.nodeId) };
+  }
+
+  close(): void {
+    for (const { timer } of this.#leases.values()) timer.cancel();
+    this.#leases.clear();
+  }
+}

@@ -1,0 +1,60 @@
+/** Routes about the applications that use the cluster: their likely mistakes, their clients and their requests. */
+import type { FastifyInstance } from 'fastify';
+import { applicationFindings, connectedClients, readTrace } from '../../../../client/diagnostics.ts';
+import type { HttpContext } from '../../context.ts';
+import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { documented } from '../../open-api/schemas.ts';
+
+export function diagnosticsRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get<{ Querystring: FromSchema<typeof findingsQuery> }>(
+    '/findings',
+    documented({
+      operationId: 'listFindings',
+      summary: 'Likely mistakes in the applications that use the cluster',
+      description:
+        'If ACLs are enforced, lists only findings whose group, topics and transactional ID the user may describe.',
+      querystring: findingsQuery,
+      response: { 200: { description: 'Warnings first', ...findingList } },
+    }),
+    async (request): Promise<FromSchema<typeof findingList>> => {
+      const { group, topic } = request.query;
+      const all = await applicationFindings(context.clientOf(request).cluster);
+      const findings = all.filter(
+        ({ groupId, topics }) =>
+          (group === undefined || group === groupId) && (topic === undefined || topics.includes(topic)),
+      );
+      return { findings };
+    },
+  );
+
+  app.get(
+    '/clients',
+    documented({
+      operationId: 'listClients',
+      summary: 'The connected clients, with their topics, groups and recent errors',
+      description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
+      response: { 200: { description: 'Sorted by client ID', ...clientList } },
+    }),
+    async (request): Promise<FromSchema<typeof clientList>> => ({
+      clients: await connectedClients(context.clientOf(request).cluster),
+    }),
+  );
+
+  app.get<{ Querystring: FromSchema<typeof traceQuery> }>(
+    '/trace',
+    documented({
+      operationId: 'traceRequests',
+      summary: 'The Kafka requests since the previous call',
+      description:
+        'Brokers record for ten seconds after each call, so the first response is empty. Needs ALTER on the cluster if ACLs are enforced.',
+      querystring: traceQuery,
+      response: { 200: { description: 'In order of completion', ...tracePage } },
+    }),
+    async (request) => {
+      const { cursor, client: clientId, topic, group: groupId, api, all } = request.query;
+      const filter = { clientId, topic, groupId, api, skipsIdle: all !== true };
+      return readTrace(context.clientOf(request).cluster, filter, cursor);
+    },
+  );
+}

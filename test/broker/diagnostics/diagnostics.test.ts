@@ -1,0 +1,220 @@
+/** What diagnostics may reveal and change on a broker with production defaults, and how much they keep. */
+import { describe, expect, test } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import {
+  type DiagnosticsQuery,
+  decodeDiagnostics,
+  diagnosticsKey,
+  type TracePage,
+} from '../../../protocol/diagnostics.ts';
+import { ErrorCode, errorName } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
+import { writeSubscription } from '../../../src/client/groups/consumer-protocol.ts';
+import * as apis from '../../support/apis.ts';
+import { StoppedClock } from '../../support/clocks.ts';
+import { eventually } from '../../support/eventually.ts';
+import type { RawClient } from '../../support/raw-client.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+
+async function start(settings: Record<string, string> = {}) {
+  const [clock, lines]: [StoppedClock, string[]] = [new StoppedClock(), []];
+  const started = await startTestBroker(settings, undefined, lines, { clock });
+  const admin = started.broker.localClient({ principal: { type: 'User', name: 'admin', tokenAuthenticated: false } });
+  await admin.createTopics(['orders', 'salaries'].map((name) => ({ name, configs: { 'max.message.bytes': '200' } })));
+  return { ...started, clock, lines, admin, client: await started.connect() };
+}
+
+/** Resolves to the result, or to the name of the error. */
+async function ask<Result>(client: RawClient, query: DiagnosticsQuery): Promise<Result> {
+  const resources = [
+    { resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: [diagnosticsKey(query)] },
+  ];
+  const [result] = (await client.request(apis.describeConfigs, 4, { resources })).results;
+  return Object(result!.errorCode === 0 ? decodeDiagnostics(result!.configs) : errorName(result!.errorCode)).valueOf();
+}
+
+function produce(client: RawClient, name: string, value: string, clientId = 'shop') {
+  const records = buildBatch([{ key: null, value: Buffer.from(value), timestamp: 0 }]);
+  return client.request(
+    apis.produce,
+    9,
+    { acks: 1, topicData: [{ name, partitionData: [{ index: 0, records }] }] },
+    clientId,
+  );
+}
+
+test('findings, clients and traces respect ACLs', async () => {
+  const { client, admin, clock } = await start({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:admin',
+  });
+  const acl = (permissionType: number, operation: number, resourceType: number, resourceName: string) => {
+    const who = { principal: 'User:ANONYMOUS', host: '*', resourcePatternType: PatternType.LITERAL };
+    return admin.request(apis.createAcls, 3, {
+      creations: [{ ...who, permissionType, operation, resourceType, resourceName }],
+    });
+  };
+  await acl(AclPermission.ALLOW, AclOperation.WRITE, ResourceType.TOPIC, '*');
+  for (const topic of ['orders', 'salaries']) await produce(client, topic, 'small');
+  for (const topic of ['orders', 'salaries']) await produce(client, topic, 'x'.repeat(300));
+  expect(await ask(client, { report: 'findings' })).toHaveLength(2);
+  await acl(AclPermission.DENY, AclOperation.ALL, ResourceType.TOPIC, 'salaries');
+  await clock.advance(1000);
+  expect(await ask(client, { report: 'findings' })).toMatchObject([{ code: 'record-rejected', topic: 'orders' }]);
+
+  expect(await ask(client, { report: 'clients' })).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  await acl(AclPermission.ALLOW, AclOperation.DESCRIBE, ResourceType.CLUSTER, 'kafka-cluster');
+  await acl(AclPermission.ALLOW, AclOperation.DESCRIBE_CONFIGS, ResourceType.CLUSTER, 'kafka-cluster');
+  expect(await ask(client, { report: 'clients' })).toContainEqual(
+    expect.objectContaining({
+      clientId: 'shop',
+      produces: ['orders'],
+      errors: [expect.objectContaining({ count: 2 })],
+    }),
+  );
+  expect(await ask(client, { report: 'trace' })).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  expect(await ask(client, { report: 'evidence', topics: ['salaries'], clientIds: [] })).toBe(
+    'CLUSTER_AUTHORIZATION_FAILED',
+  );
+  await acl(AclPermission.ALLOW, AclOperation.ALTER, ResourceType.CLUSTER, 'kafka-cluster');
+  expect(await ask(client, { report: 'trace' })).toMatchObject({ requests: [] });
+});
+
+describe('a trace', () => {
+  test('contains neither record contents nor credentials', async () => {
+    const { client } = await start();
+    const { next: after } = await ask<TracePage>(client, { report: 'trace' });
+    const secret = 'hunter2-hunter2';
+    await produce(client, 'orders', secret);
+    await client.request(apis.fetch, 12, { topics: [{ topic: 'orders', partitions: [{ partitionMaxBytes: 1000 }] }] });
+    await client.request(apis.saslAuthenticate, 2, { authBytes: Buffer.from(secret) });
+    const configs = [{ name: 'ssl.key.password', value: secret }];
+    await client.request(apis.incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: 4, resourceName: '1', configs }],
+    });
+    await client.request(apis.createTopics, 7, { topics: [{ name: 't', configs }] });
+    const { requests } = await ask<TracePage>(client, { report: 'trace', after });
+    expect(requests.map(({ api, request }) => `${api} ${request !== null}`)).toEqual([
+      ...['Produce true', 'Fetch true'],
+      ...['SaslAuthenticate false', 'IncrementalAlterConfigs false', 'CreateTopics false'],
+    ]);
+    expect(requests[0]!.request).toMatchObject({ topicData: [{ partitionData: [{ records: '83 bytes' }] }] });
+    for (const form of [secret, [...Buffer.from(secret)].join()]) expect(JSON.stringify(requests)).not.toContain(form);
+  });
+
+  test('records only while it is being read', async () => {
+    const { client, clock } = await start();
+    await produce(client, 'orders', 'before');
+    await ask(client, { report: 'trace' });
+    await produce(client, 'orders', 'during');
+    const offsets = async () =>
+      (await ask<TracePage>(client, { report: 'trace', after: 0 })).requests.map(
+        ({ partitions }) => partitions[0]?.offset,
+      );
+    expect(await offsets()).toEqual([1]);
+    await clock.advance(10_000);
+    await produce(client, 'orders', 'after');
+    expect(await offsets()).toEqual([]);
+  });
+
+  test('is logged by kafka.request.logger at DEBUG, but not because the root logger is', async () => {
+    const { client, lines } = await start({ 'samsa.log.level': 'debug' });
+    const logged = () =>
+      lines.filter((line) => line.includes('Completed request:') && line.includes('"api":"Produce"'));
+    await produce(client, 'orders', 'a');
+    expect(logged()).toEqual([]);
+    const configs = [{ name: 'kafka.request.logger', value: 'DEBUG' }];
+    await client.request(apis.incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: 8, resourceName: '1', configs }],
+    });
+    await produce(client, 'orders', 'b');
+    expect(logged()).toHaveLength(1);
+  });
+});
+
+test('a client that invents a new ID for each request cannot grow the client table or the findings', async () => {
+  const { client, broker } = await start();
+  await Promise.all(
+    Array.from({ length: 1500 }, (_, i) => produce(client, 'orders', 'x'.repeat(300), `${i}`.padEnd(1000, 'x'))),
+  );
+  expect(broker.diagnostics.clients().length).toBeLessThan(510);
+  expect(await broker.diagnostics.findings()).toHaveLength(50);
+  // The list is far longer than one config value can be.
+  expect((await ask<object[]>(client, { report: 'clients' })).length).toBeGreaterThan(499);
+});
+
+describe('a member whose connection has closed', () => {
+  const ON = { 'samsa.group.remove.disconnected.members': 'true' };
+  const protocols = [{ name: 'range', metadata: writeSubscription(['orders']) }];
+  const join = (client: RawClient, groupInstanceId: string | null = null) =>
+    client.request(apis.joinGroup, groupInstanceId === null ? 3 : 5, {
+      groupId: 'g',
+      groupInstanceId,
+      sessionTimeoutMs: 45_000,
+      rebalanceTimeoutMs: 300_000,
+      protocolType: 'consumer',
+      protocols,
+    });
+
+  /** Starts a group with one member, whose connection then closes. */
+  async function abandoned(settings: Record<string, string>, groupInstanceId: string | null = null) {
+    const test = await start(settings);
+    await test.client.request(apis.findCoordinator, 3, { key: 'g' });
+    const first = await test.connect();
+    const joining = join(first, groupInstanceId);
+    const { memberId, generationId } = await joining;
+    await first.request(apis.syncGroup, 2, { groupId: 'g', memberId, generationId });
+    const connections = () => test.broker.diagnostics.clients().find(({ clientId }) => clientId === 'raw')?.connections;
+    first.close();
+    await eventually(() => expect(connections()).toBe(1));
+    const heartbeat = async () =>
+      (await (await test.connect()).request(apis.heartbeat, 2, { groupId: 'g', memberId, generationId })).errorCode;
+    /** Lets a second member join, and returns the first one's next heartbeat error. */
+    const heartbeatAfterJoin = async () => {
+      join(test.client).catch(() => {});
+      await eventually(async () => {
+        const { groups } = await test.admin.request(DESCRIBE_GROUPS, 5, { groups: ['g'] });
+        expect(groups[0]!.members.some((member) => member.memberId !== memberId)).toBe(true);
+      });
+      return heartbeat();
+    };
+    return { ...test, heartbeat, heartbeatAfterJoin };
+  }
+
+  test('is removed when another joins, with a note on what production would do', async () => {
+    const { clock, client, lines } = await abandoned(ON);
+    await clock.advance(2000);
+    expect(await join(client)).toMatchObject({ errorCode: 0, members: [{}] });
+    await eventually(() => expect(lines.join('\n')).toContain('its successor would have waited another 43 s'));
+  });
+
+  test('is removed after a second if its successor was faster', async () => {
+    const { clock, client, admin } = await abandoned(ON);
+    await clock.advance(100);
+    const joining = join(client);
+    await eventually(async () =>
+      expect((await admin.request(DESCRIBE_GROUPS, 5, { groups: ['g'] })).groups[0]!.members).toHaveLength(2),
+    );
+    await clock.advance(1000);
+    expect(await joining).toMatchObject({ errorCode: 0, members: [{}] });
+  });
+
+  test('stays if nobody joins, and if it has reconnected by then', async () => {
+    const { clock, heartbeat, heartbeatAfterJoin } = await abandoned(ON);
+    await clock.advance(5000);
+    expect(await heartbeat()).toBe(ErrorCode.NONE);
+    await clock.advance(5000);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
+  });
+
+  test.each([
+    ['by default', {}, null],
+    ['if it is static', ON, 'instance-1'],
+  ])('stays %s', async (_, settings, groupInstanceId) => {
+    const { clock, heartbeatAfterJoin } = await abandoned(settings, groupInstanceId);
+    await clock.advance(5000);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
+  });
+});

@@ -1,0 +1,202 @@
+/** Findings, clients and traces through the embedded API, the CLI and HTTP, with kafkajs as the application. */
+import kafkajs, { type ConsumerConfig, type EachMessageHandler } from 'kafkajs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
+import { cli } from '../cli/commands/support.ts';
+import { callOn } from '../services/http/support.ts';
+import { eventually } from '../support/eventually.ts';
+
+type Target = EmbeddedBroker | EmbeddedCluster;
+
+const kafkaOf = (target: Target, clientId: string) =>
+  new kafkajs.Kafka({ clientId, brokers: target.addresses, logLevel: kafkajs.logLevel.NOTHING });
+
+async function consume(
+  target: Target,
+  {
+    topic = 'orders',
+    fromBeginning = true,
+    ...config
+  }: Partial<ConsumerConfig> & { topic?: string; fromBeginning?: boolean },
+  eachMessage: EachMessageHandler = async () => {},
+) {
+  const consumer = kafkaOf(target, 'billing').consumer({ groupId: 'invoices', ...config });
+  await consumer.connect();
+  await consumer.subscribe({ topic, fromBeginning });
+  await consumer.run({ eachMessage });
+  await eventually(() => expect(target.trace({ api: 'Fetch', clientId: 'billing' })).not.toEqual([]));
+  return { [Symbol.asyncDispose]: () => consumer.disconnect() };
+}
+
+async function connectProducer(target: Target, transactionalId?: string) {
+  const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+  const producer = kafkaOf(target, 'shop').producer({ createPartitioner, ...(transactionalId && { transactionalId }) });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  return producer;
+}
+
+const values = (...texts: string[]) => texts.map((value) => ({ value }));
+const failedWait = (target: Target): Promise<string> =>
+  target.waitFor(() => false, 0).then(String, ({ message }) => message);
+const RETRY_FOREVER = { retry: { retries: 1_000_000, initialRetryTime: 20, maxRetryTime: 20 } };
+const crashOnBad: EachMessageHandler = async ({ message }) => {
+  if (String(message.value) === 'bad') throw new Error('cannot parse');
+};
+
+describe('a failed wait', () => {
+  test('says that no client has connected', async () => {
+    await using broker = await startBroker();
+    await eventually(() =>
+      expect(broker.waitForRecords('orders', 1, 50)).rejects.toThrow(/0 of 1 messages\nNo client has connected/),
+    );
+  });
+
+  test('names the topic that was written instead', async () => {
+    await using broker = await startBroker();
+    await (await connectProducer(broker)).send({ topic: 'order', messages: values('tea') });
+    await eventually(() =>
+      expect(broker.waitForRecords('orders', 1, 50)).rejects.toThrow(
+        'No client has produced to orders, only to order.',
+      ),
+    );
+  });
+
+  test("explains a group that starts at the latest offset, in the library's own terms", async () => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a', 'b', 'c'));
+    await using _consumer = await consume(broker, { fromBeginning: false });
+    expect(await failedWait(broker)).toMatch(
+      /note \(starts-at-latest\): billing \(kafkajs\) has skipped the 3 records already in orders.*fromBeginning: true/,
+    );
+    await broker.assertNoFindings();
+    await broker.produce('orders', values('d'));
+    await eventually(async () => expect(await broker.findings()).toEqual([]));
+  });
+
+  test('explains a misspelled subscription', async () => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a'));
+    await using _consumer = await consume(broker, { topic: 'odrers' });
+    expect(await failedWait(broker)).toContain('subscribes to odrers, which has never had a record, while orders has');
+  });
+
+  test('explains an open transaction, until it is committed', async () => {
+    await using broker = await startBroker({ topics: { orders: 1 } });
+    await broker.produce('orders', values('a'));
+    const transaction = await (await connectProducer(broker, 'checkout')).transaction();
+    await transaction.send({ topic: 'orders', messages: values('b', 'c') });
+    expect(await failedWait(broker)).toContain(
+      'cannot read the 2 records from offset 1 of orders-0, because the transaction checkout of shop (kafkajs)',
+    );
+    await transaction.commit();
+    await eventually(async () => expect(await failedWait(broker)).not.toContain('open-transaction'));
+  });
+});
+
+test('assertNoFindings rejects for a rejected record until the next reset', async () => {
+  await using broker = await startBroker({ configs: { 'message.max.bytes': 1000 }, topics: { orders: 1 } });
+  const producer = await connectProducer(broker);
+  await expect(producer.send({ topic: 'orders', messages: values('x'.repeat(2000)) })).rejects.toThrow();
+  await expect(broker.assertNoFindings()).rejects.toThrow(
+    /It has 20\d\d bytes, and max.message.bytes of the topic is 1000/,
+  );
+  await broker.assertNoFindings({ ignore: ['record-rejected'] });
+  // @ts-expect-error: a misspelled code
+  await expect(broker.assertNoFindings({ ignore: ['record-rejectd'] })).rejects.toThrow(
+    'Did you mean record-rejected?',
+  );
+  await broker.reset();
+  await broker.assertNoFindings();
+  expect(broker.trace({ api: 'Produce' })).toEqual([]);
+});
+
+test('advancing the clock past a session timeout is not a slow handler', async () => {
+  await using broker = await startBroker({ topics: { orders: 1 } });
+  await using _consumer = await consume(broker, { heartbeatInterval: 50 });
+  await broker.clock.advance(600_000);
+  await broker.produce('orders', values('a'));
+  await broker.waitForConsumerGroup('invoices', 200_000);
+  await broker.assertNoFindings();
+});
+
+test('a poison pill appears in the log once, and in doctor, group describe, HTTP and the metrics', async () => {
+  const lines: string[] = [];
+  const log = (message: unknown) => void lines.push(String(message));
+  await using broker = await startBroker({
+    configs: { 'http.listeners': 'http://127.0.0.1:0' },
+    logger: { debug: log, log, warn: log, error: log },
+  });
+  await broker.produce('orders', values('a', 'b', 'bad', 'c'));
+  await using _consumer = await consume(broker, RETRY_FOREVER, crashOnBad);
+  const text = expect.stringMatching(
+    /^billing \(kafkajs\) in group invoices has received offset 2 of orders-0 \d+ times/,
+  );
+  const pill = { code: 'poison-pill', status: 'warning', groupId: 'invoices', topic: 'orders', offset: 2, text };
+  await eventually(async () => expect(await broker.findings()).toMatchObject([pill]));
+  await broker.findings();
+  expect(lines.filter((line) => line.includes('samsa consume orders -p 0 -o 2 -c 1'))).toHaveLength(1);
+
+  expect(JSON.parse((await cli(broker.port, ['doctor', '--json'])).stdout)).toContainEqual(
+    expect.objectContaining(pill),
+  );
+  expect((await cli(broker.port, ['group', 'describe', 'invoices'])).stdout).toMatch(
+    /! billing .* \[poison-pill\]\n {2}→ /,
+  );
+  expect((await callOn(broker.httpUrl, 'GET', '/findings?topic=orders')).body.findings).toMatchObject([pill]);
+  expect((await callOn(broker.httpUrl, 'GET', '/findings?group=other')).body.findings).toEqual([]);
+  expect(await (await fetch(`${broker.httpUrl}/metrics`)).text()).toContain(
+    'samsa_application_warnings{code="poison-pill"} 1',
+  );
+
+  const client = { clientId: 'billing', library: 'kafkajs', consumes: ['orders'], groups: ['invoices'] };
+  expect(JSON.parse((await cli(broker.port, ['clients', '--json'])).stdout)).toContainEqual(
+    expect.objectContaining(client),
+  );
+  expect((await callOn(broker.httpUrl, 'GET', '/clients')).body.clients).toContainEqual(
+    expect.objectContaining(client),
+  );
+  const traced = await cli(broker.port, ['trace', '--client', 'billing', '--api', 'fetch', '--count', '1']);
+  expect(traced.stdout).toMatch(/^[\d:.]+ {2}broker 1 {2}billing {2}Fetch v11 {2}orders-0@2 \(4 records\) {2}→ ok in/);
+  const { cursor } = (await callOn(broker.httpUrl, 'GET', '/trace')).body;
+  await eventually(async () => {
+    const { requests } = (await callOn(broker.httpUrl, 'GET', `/trace?api=Fetch&topic=orders&cursor=${cursor}`)).body;
+    expect(requests[0]).toMatchObject({ request: { topics: [{ topic: 'orders', partitions: [{ fetchOffset: 2 }] }] } });
+  });
+});
+
+test('values without a known schema ID are found in a topic that has a subject', async () => {
+  await using broker = await startBroker({ schemaRegistry: true });
+  const { id } = (
+    await callOn(broker.schemaRegistryUrl, 'POST', '/subjects/orders-value/versions', { schema: '"string"' })
+  ).body;
+  const producer = await connectProducer(broker);
+  const send = (topic: string, value: Buffer | null) => producer.send({ topic, messages: [{ value }] });
+  await send('orders', Buffer.from([0, 0, 0, 0, id, 0]));
+  await send('orders', null);
+  await send('logs', Buffer.from('plain'));
+  expect(await broker.findings()).toEqual([]);
+  await send('orders', Buffer.from('plain'));
+  await send('orders', Buffer.from([0, 0, 0, 0, 77, 0]));
+  await eventually(async () => {
+    const found = (await broker.findings()).map(({ code, offset }) => `${code} ${offset}`);
+    expect(found.sort()).toEqual(['missing-schema-id 2', 'unknown-schema-id 3']);
+  });
+});
+
+test("in a cluster, the coordinator learns what a group reads from the partition's leader", async () => {
+  await using cluster = await startCluster({ brokers: 3, topics: { orders: 3 } });
+  const partitions = [0, 1, 2];
+  await cluster.produce(
+    'orders',
+    partitions.map((partition) => ({ partition, value: 'old' })),
+  );
+  await using _consumer = await consume(cluster, { fromBeginning: false });
+  await eventually(async () =>
+    expect(await cluster.findings()).toMatchObject([
+      { code: 'starts-at-latest', text: expect.stringContaining('the 3 records') },
+    ]),
+  );
+  expect(cluster.clients()).toMatchObject([{ clientId: 'billing', library: 'kafkajs', consumes: ['orders'] }]);
+  expect(new Set(cluster.trace({ api: 'Fetch' }).map(({ nodeId }) => nodeId))).toEqual(new Set([1, 2, 3]));
+});
