@@ -7,6 +7,7 @@ import './app/mantine.css';
 import './app/tokens.css';
 import './app/shell.css';
 import './parts/parts.css';
+import './clients/clients.css';
 import './cluster/cluster.css';
 import './groups/groups.css';
 import './queues/queues.css';

@@ -39,6 +39,7 @@ const pages = {
   groups: '#/groups',
   'a group': '#/groups/shop-reporting',
   'groups of a topic': `#/topics/${largeTopic}/groups`,
+  clients: '#/clients',
   cluster: '#/cluster',
   schemas: '#/schemas',
   'a subject': `#/schemas/${subject}`,

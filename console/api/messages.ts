@@ -34,7 +34,7 @@ export function headersOf({ headers }: Message): Header[] {
 /** Where a message listing starts, and whether it runs from oldest to newest or the reverse. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
-type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions'>>;
+type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation'>>;
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });
@@ -44,7 +44,9 @@ export function readMessages(topic: string, request: PageRequest, signal?: Abort
 export async function readMessage(topic: string, id: string, signal: AbortSignal): Promise<Message | undefined> {
   const [partition, offset] = id.split(':').map(Number);
   try {
-    const { messages } = await readMessages(topic, { partition, offset: offset ?? '', max: 1 }, signal);
+    // A finding can link to a record in an open transaction.
+    const request = { partition, offset: offset ?? '', max: 1, isolation: 'read_uncommitted' } as const;
+    const { messages } = await readMessages(topic, request, signal);
     // If compaction removed the message, the broker returns the next one instead.
     return messages.find((message) => idOf(message) === id);
   } catch (failure) {

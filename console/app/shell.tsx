@@ -1,6 +1,7 @@
 /** The layout shared by all pages: navigation, the current route's page, and notifications. */
 import { ActionIcon, useComputedColorScheme, useMantineColorScheme } from '@mantine/core';
 import { lazy, Suspense, useEffect, useRef } from 'react';
+import { ClientsPage } from '../clients/clients-page.tsx';
 import { GroupPage } from '../groups/group-page.tsx';
 import { GroupsPage } from '../groups/groups-page.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -21,6 +22,7 @@ const SECTIONS = {
   groups: 'Groups',
   queues: 'Queues',
   schemas: 'Schemas',
+  clients: 'Clients',
   cluster: 'Cluster',
   access: 'Access',
 } as const;
@@ -88,6 +90,7 @@ function Page({ section, name, tab }: PageProps) {
   if (section === 'groups') return name === undefined ? <GroupsPage /> : <GroupPage key={name} name={name} />;
   if (section === 'queues') return name === undefined ? <QueuesPage /> : <QueuePage key={name} name={name} />;
   if (section === 'schemas') return name === undefined ? <SchemasPage /> : <SubjectPage key={name} name={name} />;
+  if (section === 'clients') return <ClientsPage tab={name} />;
   if (section === 'cluster' || section === 'access') {
     return (
       <Suspense key={section} fallback={null}>

@@ -21,9 +21,14 @@ export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Gro
   };
 }
 
-export function progressColumns(lagTitle: string): Column<LaggingGroup>[] {
+/** @param hasWarning whether a warning concerns a group */
+export function progressColumns(lagTitle: string, hasWarning = (_group: string) => false): Column<LaggingGroup>[] {
   return [
-    { title: 'State', by: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },
+    {
+      title: 'State',
+      by: ({ state }) => state,
+      cell: ({ group, state }) => <GroupState state={state} hasWarning={hasWarning(group)} />,
+    },
     {
       title: 'Members',
       isNumber: true,

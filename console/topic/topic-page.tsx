@@ -7,6 +7,7 @@ import { go, href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { ApplicationFindings, useFindings } from '../clients/application-findings.tsx';
 import { Configs } from '../configs/configs.tsx';
 import { counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
@@ -36,6 +37,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   const [draft, setDraft] = useState<Message | 'new'>();
   const [sent, setSent] = useState(0);
   const [asked, setAsked] = useState<'empty' | 'delete'>();
+  const findings = useFindings().filter(({ topics }) => topics.includes(name));
   const messages =
     topic === undefined || topic.offline > 0 ? 'Its messages' : `Its ${counted(allMessages(topic), 'message')}`;
   const title = (
@@ -73,6 +75,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         )}
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
+      <ApplicationFindings findings={findings} />
       <Tabs
         value={tab}
         onChange={(next) => go(['topics', name, ...(next === 'messages' ? [] : [String(next)])])}

@@ -82,7 +82,7 @@ test('metrics, cluster health and samsa doctor report certificate expiry for the
   ]);
   expect(samples[0]!.value).toBe(Date.parse(new X509Certificate(ssl.cert).validTo) / 1000);
   const { findings } = await clusterHealth(broker.localClient().cluster, NEVER_MS);
-  const diagnosed: object[] = [];
+  const diagnosed: { readonly text: string }[] = [];
   const config = clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${port}`]]), () => '');
   const ports = { clock: new StoppedClock(), network: nodeNetwork, random: systemRandom };
   for await (const finding of diagnose({ host: '127.0.0.1', port }, config, ports)) diagnosed.push(finding);

@@ -1,0 +1,297 @@
+/**
+ * Each detector on hand-written evidence: the mistake, and the correct applications that come closest to it. The
+ * `findings` compatibility suite checks that real clients produce such evidence.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { FINDING_CODES } from '../../../protocol/diagnostics.ts';
+import { detect } from '../../../src/broker/diagnostics/detectors/detect.ts';
+import type * as E from '../../../src/broker/diagnostics/evidence.ts';
+import type { Sender } from '../../../src/broker/diagnostics/libraries.ts';
+import { similarTopic } from '../../../src/broker/diagnostics/similar-topic.ts';
+
+const NOW = 1_000_000;
+const ago = (seconds: number): number => NOW - seconds * 1000;
+const billing: Sender = { clientId: 'billing', host: 'localhost', library: 'librdkafka 2.16.0', family: 'librdkafka' };
+const shop: Sender = { clientId: 'shop', host: 'localhost', library: 'Java 4.4.0', family: 'java' };
+const ORDERS = { topic: 'orders', partition: 0 };
+
+const membership = (changes: Partial<E.Membership> = {}): E.Membership => {
+  return { memberId: 'm', client: billing, joinedMs: ago(30), endedMs: null, end: null, ...changes };
+};
+const member = (changes: Partial<E.MemberView> = {}): E.MemberView => {
+  return { memberId: 'm', client: billing, topics: ['orders'], partitions: [ORDERS], ...changes };
+};
+const read = (changes: Partial<E.Read> = {}): E.Read => ({
+  client: billing,
+  firstOffset: 0,
+  firstMs: ago(30),
+  skipped: 0,
+  offset: 10,
+  isReadCommitted: true,
+  deliveredOffset: 0,
+  firstDeliveryMs: ago(30),
+  rewind: null,
+  outOfRange: null,
+  closedMs: null,
+  ...changes,
+});
+
+interface Changes extends Partial<E.Evidence> {
+  readonly group?: Partial<E.GroupView>;
+  readonly history?: Partial<E.GroupHistory>;
+  readonly committed?: number | null;
+  readonly start?: Partial<E.Start>;
+  readonly log?: Partial<E.PartitionView>;
+}
+
+/** Changes a group whose one member has read and committed all ten records of one partition. */
+function findings({ group, history, committed = 10, start, log, ...rest }: Changes = {}): string[] {
+  const offsets = { logStartOffset: 0, lastStableOffset: 10, highWatermark: 10 };
+  const partition: E.GroupPartition = {
+    ...ORDERS,
+    committed,
+    owner: (group?.members ?? [member()])[0],
+    start: { member: membership(), offset: -1, atMs: ago(30), rejoins: 0, restarts: 0, ...start },
+    log: { ...ORDERS, ...offsets, isTransactional: false, transaction: null, reads: [read()], ...log },
+  };
+  const view: E.GroupView = {
+    groupId: 'invoices',
+    isManaged: false,
+    isStable: true,
+    members: [member()],
+    partitions: [partition],
+    history: {
+      memberships: [membership()],
+      changedMs: ago(30),
+      timeout: null,
+      flaps: [],
+      singleCommits: null,
+      ...history,
+    },
+    ...group,
+  };
+  const evidence: E.Evidence = {
+    nowMs: NOW,
+    settleMs: 5000,
+    groups: [view],
+    blocked: [],
+    incidents: [],
+    keys: [],
+    bootstraps: [],
+    missingTopics: [],
+    partitionCount: (topic) => (topic === 'odrers' ? undefined : topic === 'keyed' ? 6 : 1),
+    written: () => 10,
+    similar: new Map(),
+    schemas: undefined,
+    ...rest,
+  };
+  return detect(evidence).map(({ status, code }) => `${status} ${code}`);
+}
+
+const atLatest = { skipped: 10, firstOffset: 10, firstDeliveryMs: null };
+const lookup = { client: billing, topic: 'odrers', groupId: 'invoices', sinceMs: ago(6), requests: 1 };
+const similar = new Map([['odrers', 'orders']]);
+const other = (topics: string[], partitions: E.MemberView['partitions']) => ({
+  members: [member(), member({ memberId: 'n', client: shop, topics, partitions })],
+});
+const blocked = (isConnected: boolean, seconds = 6, changes: Partial<E.Read> = {}): Changes => ({
+  log: {
+    highWatermark: 20,
+    transaction: { sinceMs: ago(seconds), producer: { client: shop, transactionalId: 't', isConnected } },
+    reads: [read(changes)],
+  },
+});
+const timeout = (seconds: number) => ({ client: billing, kind: 'poll', timeoutMs: 6000, atMs: ago(seconds) }) as const;
+const visits = (stepSeconds: number, stayer = membership()) => ({
+  memberships: [
+    stayer,
+    ...[0, 1, 2, 3].map((i) =>
+      membership({
+        client: shop,
+        joinedMs: ago(20 - i * stepSeconds),
+        endedMs: ago(18 - i * stepSeconds),
+        end: 'left',
+      }),
+    ),
+  ],
+});
+const retrying = (count: number, client = billing) => ({
+  reads: [read({ client, rewind: { offset: 2, count, atMs: NOW } })],
+});
+const fourRuns = { reads: [0, 1, 2, 3].map(() => read({ firstOffset: 2, offset: 2, closedMs: ago(1) })) };
+const deleted = (offset: number) => ({
+  logStartOffset: 9,
+  reads: [read({ outOfRange: { offset, logStartOffset: 9, wasReading: false, atMs: ago(1) } })],
+});
+const sample = (client: Sender, partitioners: E.KeySample['partitioners'], partition: number, isSpreading = false) => {
+  const keys = [[42, partition, 0] as const];
+  return { client, topic: 'keyed', partitionCount: 6, partitioners, isSpreading, keys, atMs: NOW };
+};
+const tooLarge = (client: Sender, records: number): E.Incident => {
+  const sizes = { bytes: 2000, maxBytes: 1000, records };
+  return { kind: 'rejected', client, ...ORDERS, ...sizes, error: 'MESSAGE_TOO_LARGE', message: '', atMs: NOW };
+};
+const value = (schemaId: number | null, subject = 'orders-value'): Changes => ({
+  incidents: [{ kind: 'value', client: shop, ...ORDERS, offset: 0, schemaId, atMs: NOW }],
+  schemas: { subjects: new Set([subject]), ids: new Set([1]) },
+});
+const shortLived = (length: number, seconds = 1): Changes => ({
+  incidents: [
+    { kind: 'short-lived', client: shop, topic: 'orders', closedMs: Array(length).fill(ago(seconds)), atMs: NOW },
+  ],
+});
+const bootstrap = (changes: Partial<E.Bootstrap>): Changes => {
+  const times = { sinceMs: ago(11), lastMs: ago(1), requests: 1 };
+  return {
+    bootstraps: [{ client: shop, advertised: ['kafka:9092'], groupId: null, isConnected: true, ...times, ...changes }],
+  };
+};
+
+const MISTAKES: [string, Changes, string][] = [
+  ['a new group at the end', { committed: null, log: { reads: [read(atLatest)] } }, 'note starts-at-latest'],
+  ['a misspelled topic', { missingTopics: [lookup], similar }, 'warning missing-topic'],
+  ['a topic that is yet to be created', { missingTopics: [lookup] }, 'note missing-topic'],
+  [
+    'an empty topic next to a similar one',
+    { similar: new Map([['orders', 'order']]), written: (topic) => (topic === 'order' ? 3 : 0) },
+    'note empty-topic',
+  ],
+  ['a member too many', { group: other(['orders'], []) }, 'note idle-consumers'],
+  ['a topic that its subscriber was not assigned', { group: other(['payments'], []) }, 'warning mixed-subscriptions'],
+  [
+    'different subscriptions that are all served',
+    { group: other(['payments'], [{ topic: 'payments', partition: 0 }]) },
+    'note mixed-subscriptions',
+  ],
+  ['an abandoned transaction', blocked(false), 'warning open-transaction'],
+  ['a long transaction', blocked(true), 'note open-transaction'],
+  ['a poll timeout', { history: { timeout: timeout(1) } }, 'warning slow-handler'],
+  [
+    'repeats that a poll timeout explains',
+    { history: { timeout: timeout(1), ...visits(3) }, committed: 2, log: retrying(9) },
+    'warning slow-handler',
+  ],
+  ['a member that comes and goes', { history: visits(3) }, 'warning rebalance-loop'],
+  [
+    'a flapping subscription',
+    { history: { flaps: Array(4).fill({ client: shop, atMs: NOW }) } },
+    'warning rebalance-loop',
+  ],
+  ['endless retries', { committed: 2, log: retrying(4) }, 'warning poison-pill'],
+  [
+    'a crash loop',
+    { committed: 2, start: { offset: 2, restarts: 3, atMs: NOW }, log: fourRuns },
+    'warning poison-pill',
+  ],
+  ['no commit', { committed: null }, 'note never-commits'],
+  ['a skip over deleted records', { start: { offset: 2 }, log: deleted(2) }, 'warning deleted-before-read'],
+  [
+    'a stopped group behind the log start',
+    { group: { members: [] }, committed: 2, log: { logStartOffset: 9 } },
+    'note deleted-before-read',
+  ],
+  ['two hash functions', { keys: [sample(shop, ['murmur2'], 1), sample(billing, ['crc32'], 2)] }, 'warning key-split'],
+  ['a custom partitioner', { keys: [sample(shop, ['murmur2'], 1), sample(billing, [], 2)] }, 'note key-split'],
+  [
+    'fencing',
+    { incidents: [{ kind: 'fenced', client: shop, transactionalId: 't', by: shop, atMs: NOW }] },
+    'warning producer-fenced',
+  ],
+  ['a large record', { incidents: [tooLarge(shop, 1)] }, 'warning record-rejected'],
+  ['a large batch from librdkafka', { incidents: [tooLarge(billing, 5)] }, 'warning record-rejected'],
+  ['no schema ID', value(null), 'warning missing-schema-id'],
+  ['a foreign schema ID', value(7), 'warning unknown-schema-id'],
+  ['ten producers', shortLived(10), 'note producer-per-record'],
+  ['a hundred producers', shortLived(100), 'warning producer-per-record'],
+  [
+    'fast single commits',
+    { history: { singleCommits: { client: billing, perSecond: 200, atMs: NOW } } },
+    'note commit-per-record',
+  ],
+  [
+    'missing SASL',
+    { incidents: [{ kind: 'listener', client: shop, listener: 'L', mismatch: 'needs SASL', atMs: NOW }] },
+    'warning wrong-listener',
+  ],
+  ['a producer that stays at the bootstrap address', bootstrap({}), 'note unreachable-address'],
+  [
+    'a consumer that keeps looking for its coordinator',
+    bootstrap({ groupId: 'g', requests: 3 }),
+    'warning unreachable-address',
+  ],
+];
+
+test.each(MISTAKES)('finds %s', (_, changes, finding) => expect(findings(changes)).toEqual([finding]));
+
+test.each<[string, Changes]>([
+  ['a healthy group', {}],
+  ['another client at the end', { committed: null, log: { reads: [read({ ...atLatest, client: shop })] } }],
+  ['a group that resumes at the end', { start: { offset: 10 }, log: { reads: [read(atLatest)] } }],
+  ['one check whether a topic exists', { missingTopics: [{ ...lookup, groupId: null }], similar }],
+  ['a topic that has been missing for a moment', { missingTopics: [{ ...lookup, sinceMs: ago(1) }], similar }],
+  ['a member that has just joined', { group: other(['orders'], []), history: { changedMs: ago(1) } }],
+  ['spare Kafka Streams threads', { group: { ...other(['orders'], []), isManaged: true } }],
+  ['a short transaction', blocked(false, 1)],
+  ['read_uncommitted', blocked(false, 6, { isReadCommitted: false })],
+  ['a consumer that has not reached the transaction', blocked(false, 6, { offset: 5 })],
+  ['a poll timeout long ago', { history: { timeout: timeout(100) } }],
+  ['a rolling restart', { history: visits(3, membership({ joinedMs: ago(5) })) }],
+  ['instances that start and stop together', { history: visits(0) }],
+  ['three retries', { committed: 2, log: retrying(3) }],
+  ['retries that have ended', { committed: 3, log: retrying(9) }],
+  ['refetches after rebalances', { committed: 2, start: { rejoins: 4 }, log: retrying(4) }],
+  ["another client's retries", { committed: 2, log: retrying(9, shop) }],
+  [
+    'repeated reads by a tool with the same client ID',
+    { committed: 2, start: { offset: 2, atMs: NOW }, log: fourRuns },
+  ],
+  [
+    'restarts in front of a transaction marker',
+    {
+      committed: 2,
+      start: { offset: 2, restarts: 3, atMs: NOW },
+      log: { ...fourRuns, isTransactional: true, highWatermark: 3 },
+    },
+  ],
+  ['the commit interval of Streams and Connect', { committed: null, group: { isManaged: true } }],
+  ['the console consumer', { committed: null, group: { groupId: 'console-consumer-1' } }],
+  ['a pending auto-commit', { committed: null, log: { reads: [read({ firstDeliveryMs: ago(6) })] } }],
+  ['a tool that asks for a deleted offset', { start: { offset: 9 }, log: deleted(2) }],
+  ['a deleted transaction marker', { group: { members: [] }, committed: 8, log: { logStartOffset: 9 } }],
+  ['a round-robin partitioner', { keys: [sample(shop, ['murmur2'], 1), sample(billing, [], 2, true)] }],
+  [
+    'added partitions',
+    { keys: [{ ...sample(shop, ['murmur2'], 1), partitionCount: 3 }, sample(billing, ['crc32'], 2)] },
+  ],
+  ['a batch that Java splits', { incidents: [tooLarge(shop, 5)] }],
+  ['a known schema ID', value(1)],
+  ['a topic without a subject', value(null, 'payments-value')],
+  ['producers of long ago', shortLived(100, 61)],
+  ['slow single commits', { history: { singleCommits: { client: billing, perSecond: 5, atMs: NOW } } }],
+  ['a tool that lists a topic and exits', bootstrap({ isConnected: false })],
+])('finds nothing in %s', (_, changes) => expect(findings(changes)).toEqual([]));
+
+test('every code has a case above and a section in the docs', () => {
+  expect(new Set(MISTAKES.map(([, , finding]) => finding.split(' ')[1]))).toEqual(new Set(FINDING_CODES));
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/findings.md'), 'utf8');
+  expect(page.match(/(?<=^### )\S+/gm)).toEqual(FINDING_CODES);
+});
+
+describe('similarTopic', () => {
+  test.each([
+    ['odrers', 'orders'],
+    ['order', 'orders'],
+    ['Orders', 'orders'],
+    ['order_events', 'order-events'],
+  ])('takes %s for a typo of %s', (name, topic) => expect(similarTopic(name, ['payments', topic])).toBe(topic));
+
+  test.each([
+    ['orders-1', 'orders-2'],
+    ['orders-eu', 'orders-us'],
+    ['orders.v2', 'orders'],
+    ['logs', 'jobs'],
+    ['com.acme.orders.created', 'com.acme.orders.updated'],
+  ])('does not take %s for a typo of %s', (name, topic) => expect(similarTopic(name, [topic])).toBeUndefined());
+});
