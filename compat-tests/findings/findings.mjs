@@ -80,6 +80,7 @@ async function startBroker() {
       ...['ssl.keystore.type=PEM', `ssl.keystore.location=${join(directory, 'keystore.pem')}`],
       'sasl.enabled.mechanisms=PLAIN',
       'listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_app="secret";',
+      'http.authentication.method=NONE',
       `http.listeners=http://127.0.0.1:${ports.http}`,
     ],
   });
@@ -89,6 +90,7 @@ async function startBroker() {
     brokers: [samsa.address],
     logLevel: kafkajs.logLevel.NOTHING,
     connectionTimeout: WAIT_MS,
+    requestTimeout: WAIT_MS,
   });
   const [admin, producer] = [
     kafka.admin(),
@@ -129,7 +131,7 @@ function contextOf({ addresses, admin, producer, http }, actorsOf, { name, libra
     ca,
     topic: (numPartitions = 1, topic = name, configs = {}) => {
       const configEntries = Object.entries(configs).map(([config, value]) => ({ name: config, value }));
-      return admin.createTopics({ topics: [{ topic, numPartitions, configEntries }] });
+      return admin.createTopics({ waitForLeaders: false, timeout: WAIT_MS, topics: [{ topic, numPartitions, configEntries }] });
     },
     seed: (values, topic = name) => producer.send({ topic, messages: values.map((value) => ({ value })) }),
     consume: (options) => start({ do: 'consume', group: name, topics: name, protocol, ...options }),

@@ -170,7 +170,7 @@ export class MemberCollector {
     const { request, response } = observed;
     if (request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH) member.isStatic = request.instanceId !== null;
     if (request.rebalanceTimeoutMs > 0) member.pollIntervalMs = request.rebalanceTimeoutMs;
-    if (request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH || response?.assignment) member.group.changedMs = nowMs;
+    if (response?.memberEpoch !== request.memberEpoch) member.group.changedMs = nowMs;
     if (request.subscribedTopicNames !== null) subscribed(member, request.subscribedTopicNames, nowMs);
   }
 
