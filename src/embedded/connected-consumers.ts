@@ -2,6 +2,8 @@
  * Takes connected consumers through a reset (ADR 0145). A consumer keeps its position in memory, and learns that its
  * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
  */
+
+import type { PartitionSummary } from '../../protocol/diagnostics.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { METADATA } from '../../protocol/schema/03-metadata.ts';
@@ -13,7 +15,6 @@ import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
-import type { PartitionSummary } from '../broker/dispatch/request-summary.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
