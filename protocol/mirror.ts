@@ -14,6 +14,9 @@ export interface MirrorTopicState {
   readonly source: string;
   readonly isStopping: boolean;
   readonly error: string | null;
+  /** See `MIRROR_TOPIC_KEYS`. */
+  readonly startOffsets?: string | undefined;
+  readonly gaps?: string | undefined;
 }
 
 /** The mirror name given to the topics that `samsa restore` writes to. */
@@ -27,19 +30,24 @@ export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
 }
 
+/** An operation on the log of a mirror partition. */
 export type MirrorOperation = 'append' | 'stop';
+export type MirrorRequest = MirrorOperation | 'schedule';
 
 /**
  * The special transactional ID that selects each mirror operation. An `append` request without records writes nothing,
  * and returns the committed log end offset in the base offset field. A `stop` request aborts the open transactions of a
- * topic that is being promoted.
+ * topic that is being promoted. A `schedule` request has one uncompressed batch of message records from another
+ * cluster's __scheduled_messages, which are delivered after the promotion (ADR 0130).
  */
-export const MIRROR_TRANSACTIONAL_IDS: Readonly<Record<MirrorOperation, string>> = {
+export const MIRROR_TRANSACTIONAL_IDS: Readonly<Record<MirrorRequest, string>> = {
   append: '__samsa_mirror_append',
   stop: '__samsa_mirror_stop',
+  schedule: '__samsa_mirror_schedule',
 };
 
-export function mirrorOperationOf(transactionalId: string | null): MirrorOperation | undefined {
+export function mirrorOperationOf(transactionalId: string | null): MirrorRequest | undefined {
+  if (transactionalId === MIRROR_TRANSACTIONAL_IDS.schedule) return 'schedule';
   if (transactionalId === MIRROR_TRANSACTIONAL_IDS.append) return 'append';
   return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
 }

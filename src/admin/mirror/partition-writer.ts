@@ -2,7 +2,7 @@
  * Lets a client outside the brokers append stored batches to a mirror partition at their original offsets (ADR 0093).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { MIRROR_TRANSACTIONAL_IDS, type MirrorOperation, mirrorAppends } from '../../../protocol/mirror.ts';
+import { MIRROR_TRANSACTIONAL_IDS, type MirrorRequest, mirrorAppends } from '../../../protocol/mirror.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -97,7 +97,7 @@ function isOutOfRange(failure: unknown): failure is KafkaError {
 export async function sendMirrorOperation(
   cluster: Cluster,
   partition: TopicPartition,
-  operation: MirrorOperation,
+  operation: MirrorRequest,
   records: Buffer = Buffer.alloc(0),
 ): Promise<number> {
   const { byLeader, leaderless } = await groupByLeader(cluster, [partition]);

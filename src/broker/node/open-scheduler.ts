@@ -25,7 +25,7 @@ interface Dependencies {
 }
 
 export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, ...dependencies }: Dependencies) {
-  const { config, view, clock, expiryClock, scheduler, buffers, loggers } = ports;
+  const { config, view, clock, expiryClock, scheduler, buffers, loggers, random } = ports;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
   const messageScheduler = new MessageScheduler({
@@ -35,6 +35,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
     scheduler,
     buffers,
     logger,
+    random,
     maxMessages: config.samsaSchedulerMaxMessages,
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,

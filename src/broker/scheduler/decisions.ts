@@ -1,12 +1,15 @@
 /** Converts requests to schedule or cancel messages into records for the scheduler's log. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
+import type { Random } from '../../common/platform/random.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import type { Decision } from '../coordinator/runtime/decision.ts';
 import { scheduleOf } from '../log/appends/scheduled-records.ts';
-import type { Payload, Receipt, SchedulerRecord, SchedulerRequest } from './records.ts';
+import { idOfCopy, newIds } from './message-ids.ts';
+import { decodeCopy, type Payload, type Receipt, type SchedulerRecord, type SchedulerRequest } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
 
 /**
@@ -24,6 +27,7 @@ const RECORD_OVERHEAD_BYTES = 64;
 export interface Situation {
   readonly state: SchedulerState;
   readonly nowMs: number;
+  readonly random: Pick<Random, 'bytes'>;
   /**
    * How many milliseconds the expiry clock is deliberately kept behind the wall clock after a jump in the system time.
    * Normally 0.
@@ -38,13 +42,13 @@ export interface Situation {
  * messages have consecutive IDs.
  */
 export function schedule(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
-  const { state, nowMs, heldMs, refusal } = situation;
+  const { state, nowMs, random, heldMs, refusal } = situation;
   const { topicId, partition } = request;
   const batch = new BatchView(request.batch!);
   const { count } = batch;
   const earlier = findReceipt(state, request, count);
   if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
-  const { result: firstId = state.nextId, storedCount: skipped = 0 } = earlier ?? {};
+  const { result: firstId = newIds(random, state.index, count), storedCount: skipped = 0 } = earlier ?? {};
   const decided: SchedulerRecord[] = [];
   let storedCount = 0;
   let batchBytes = 0;
@@ -72,19 +76,47 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
 }
 
 /**
+ * Returns the records that store messages from another cluster's scheduler. Messages that are already stored are
+ * skipped, and none has been delivered since, because the target is still read-only. The response is their number.
+ */
+export function storeCopies(
+  { state, refusal }: Situation,
+  request: SchedulerRequest,
+): Decision<SchedulerRecord, number> {
+  const { topicId, partition } = request;
+  const batch = new BatchView(request.batch!);
+  const decided: SchedulerRecord[] = [];
+  let batchBytes = 0;
+  for (const { key, value } of inlineRecords(batch)) {
+    const copy = decodeCopy(key, value);
+    const id = idOfCopy(request, copy.originalId);
+    const stored = state.index.get(id);
+    if (stored !== undefined && stored.target === state.find(request)?.number) continue;
+    if (stored !== undefined) throw new KafkaError('INVALID_RECORD', `message ID ${id} is in use by another partition`);
+    if (refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
+    const headers = copy.headers.filter((header) => !isScheduleHeader(header));
+    const message = { ...copy, topicId, partition, headers };
+    decided.push({ kind: 'message', key: { id }, value: message, startsBatch: batchBytes === 0 });
+    batchBytes += sizeOf(message);
+    if (batchBytes >= BATCH_BYTES) batchBytes = 0;
+  }
+  return { records: decided, response: batch.count };
+}
+
+/**
  * Returns the records that cancel a message. The response is 1 if this request cancelled the message, and 0 otherwise.
  */
 export function cancel(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
   const { state } = situation;
-  const { cancelledId: id } = request;
   const earlier = findReceipt(state, request, 1);
   if (earlier !== undefined) return { records: [], response: earlier.result };
   // The client was authorized only for the target partition named in the request, so check that the message belongs to
   // that partition.
   const target = state.find(request);
-  const isWaiting =
-    target !== undefined && state.index.get(id)?.target === target.number && !target.delivery?.ids.includes(id);
-  if (!isWaiting) return { records: [], response: 0 };
+  const id = [request.cancelledId, idOfCopy(request, request.cancelledId)].find(
+    (each) => target !== undefined && state.index.get(each)?.target === target.number,
+  );
+  if (id === undefined || target?.delivery?.ids.includes(id)) return { records: [], response: 0 };
   const receipt = withReceipt(situation, request, { count: 1, storedCount: 1, result: 1 });
   return { records: [tombstone(id), ...receipt], response: 1 };
 }

@@ -4,7 +4,9 @@
  * batch, and the target partition discards it if it is a duplicate. Each target is handled independently, so an
  * unavailable target does not delay the others.
  */
+
 import { setMaxListeners } from 'node:events';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -15,6 +17,7 @@ import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
@@ -196,7 +199,11 @@ export class Deliveries {
   #dueMs({ key, number, delivery }: Target, { beganMs }: Progress): number {
     if (delivery !== null) return 0;
     const dueMs = this.#state.index.nextDueMs(number);
-    if (Number.isFinite(dueMs) && !this.#ports.image().topicsById.has(key.topicId)) return 0;
+    if (!Number.isFinite(dueMs)) return dueMs;
+    const image = this.#ports.image();
+    if (!image.topicsById.has(key.topicId)) return 0;
+    // Copied messages wait for the promotion, which the next `refresh` notices.
+    if (isMirrorTopic(image, key.topicId)) return Number.POSITIVE_INFINITY;
     const hasBacklog = dueMs <= beganMs;
     return hasBacklog ? dueMs : Math.max(dueMs, beganMs - (beganMs % INTERVAL_MS) + INTERVAL_MS);
   }
@@ -368,6 +375,11 @@ export class Deliveries {
     const what = id === undefined ? 'scheduled messages' : `scheduled message ${scheduleId(topic, partition, id)}`;
     this.#ports.warn(error, `cannot deliver ${what} to ${partitionName({ topic, partition })}, will retry: ${message}`);
   }
+}
+
+export function isMirrorTopic(image: MetadataImage, topicId: string): boolean {
+  const name = image.topicsById.get(topicId)?.name;
+  return name !== undefined && image.configs(ConfigResourceType.TOPIC, name).has(MIRROR_TOPIC_KEYS.name);
 }
 
 function newProgress(): Progress {

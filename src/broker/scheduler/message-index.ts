@@ -63,7 +63,7 @@ export class MessageIndex {
   readonly #next = new Column(Int32Array);
   readonly #queues = new Map<number, DueQueue>();
   /**
-   * The first slot of each hash bucket. Message IDs are consecutive, so taking them modulo the table size distributes
+   * The first slot of each hash bucket. Message IDs are random or consecutive, so taking them modulo the table size distributes
    * them evenly.
    */
   #buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
@@ -127,7 +127,7 @@ export class MessageIndex {
   }
 
   /**
-   * Returns the IDs of up to `max` messages for the target that are due at `nowMs`, sorted by due time and then by ID.
+   * Returns the IDs of up to `max` messages for the target that are due at `nowMs`, sorted by due time and then by offset.
    */
   due(target: number, nowMs: number, max: number): number[] {
     const queue = this.#queues.get(target);
@@ -141,7 +141,7 @@ export class MessageIndex {
   }
 
   readonly #isBefore = (one: number, other: number): boolean =>
-    (this.#dueMs.get(one) - this.#dueMs.get(other) || this.#ids.get(one) - this.#ids.get(other)) < 0;
+    (this.#dueMs.get(one) - this.#dueMs.get(other) || this.#offsets.get(one) - this.#offsets.get(other)) < 0;
 
   #first(queue: DueQueue | undefined): number | undefined {
     while (queue?.slots.first !== undefined && this.#states.get(queue.slots.first) === State.DELETED) {

@@ -2,6 +2,7 @@
  * Stores delayed messages in the __scheduled_messages partitions that this broker leads, and appends them to their
  * targets when they are due (ADR 0098).
  */
+
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -11,14 +12,15 @@ import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
 import type { Coordinator } from '../coordinator/coordinators.ts';
 import { CoordinatorRuntime } from '../coordinator/runtime/coordinator-runtime.ts';
 import type { PartitionWriter, TransactionEnd } from '../coordinator/runtime/partition-writer.ts';
 import type { ShardPorts } from '../coordinator/runtime/shard.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
-import { cancel, schedule } from './decisions.ts';
-import type { DeliveryPorts, SchedulerStats } from './deliveries.ts';
+import { cancel, schedule, storeCopies } from './decisions.ts';
+import { type DeliveryPorts, isMirrorTopic, type SchedulerStats } from './deliveries.ts';
 import {
   type SchedulerRecord,
   type SchedulerRequest,
@@ -46,6 +48,7 @@ export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' |
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  readonly random: Random;
   readonly numPartitions: () => number;
   /** `samsa.scheduler.max.messages` */
   readonly maxMessages: number;
@@ -91,8 +94,7 @@ export class MessageScheduler implements Coordinator {
 
   /**
    * Returns the scheduler partition that is responsible for a target.
-   * @param key the target's `partitionName`. Using the name means that a recreated topic maps to the same scheduler
-   * partition, so message IDs are never reused.
+   * @param key the target's `partitionName`
    */
   partitionFor(key: string): number {
     return partitionForKey(key, this.#options.numPartitions());
@@ -133,7 +135,7 @@ export class MessageScheduler implements Coordinator {
    * retriable errors, the outcome is unknown.
    */
   async handle(partition: number, request: SchedulerRequest): Promise<SchedulerResponse> {
-    const { clock, expiryClock, image } = this.#options;
+    const { clock, expiryClock, image, random } = this.#options;
     const { topicId, transactionalId, producerId, producerEpoch } = request;
     if (!this.#loaded.has(partition) || !image().topicsById.has(topicId)) {
       const message = `this broker has not loaded partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC} or the target topic`;
@@ -144,7 +146,11 @@ export class MessageScheduler implements Coordinator {
       const { state } = shard;
       const heldMs = expiryClock.jump?.aheadMs ?? 0;
       const refusal = this.#refusal(topicId, request.isAppended ? APPENDED_LIMIT_FACTOR : 1);
-      const situation = { state, nowMs: clock.now(), heldMs, refusal };
+      const situation = { state, nowMs: clock.now(), random, heldMs, refusal };
+      if (request.isCopy) {
+        if (isMirrorTopic(image(), topicId)) return storeCopies(situation, request);
+        throw new KafkaError('INVALID_TOPIC_EXCEPTION', 'delayed messages can be copied only into a mirror topic');
+      }
       if (request.batch !== null) return schedule(situation, request);
       if (request.cancelledId >= 0) return cancel(situation, request);
       return { records: [], response: state.find(request)?.count ?? 0 };

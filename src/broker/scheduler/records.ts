@@ -1,19 +1,18 @@
 /** Encodes and decodes the records of __scheduled_messages, and the requests that brokers send to its leaders. */
+
 import type { RecordHeader } from '../../../protocol/records/batch.ts';
 import {
-  array,
-  bool,
-  bytes,
-  type Decoded,
-  type Fields,
-  int16,
-  int32,
-  int64,
-  message,
-  string,
-  uuid,
-} from '../../../protocol/schema/table.ts';
+  deliveryKey,
+  deliveryValue,
+  messageKey,
+  messageValue,
+  SchedulerRecordType,
+  schedulerSchema,
+  targetFields,
+} from '../../../protocol/scheduler-log.ts';
+import { array, bool, bytes, type Decoded, int16, int32, int64, string } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
 import type { RecordSerde } from '../coordinator/runtime/shard.ts';
 
@@ -34,6 +33,8 @@ export interface Payload {
 
 export interface ScheduledMessage extends TargetKey, Payload {
   readonly dueMs: number;
+  /** See `messageValue`. */
+  readonly originalId?: number;
 }
 
 /** The outcome of one producer batch, kept to deduplicate its retries. */
@@ -84,25 +85,12 @@ export type SchedulerRecord =
   | { readonly kind: 'delivery'; readonly key: TargetKey; readonly value: Delivery | null };
 
 const VERSION = 0;
-const MESSAGE = 0;
-const RECEIPTS = 1;
-const DELIVERY = 2;
+const { MESSAGE, RECEIPTS, DELIVERY } = SchedulerRecordType;
+/** The limit that also applies to a produced batch. */
+const MAX_HEADERS = 100_000;
 
-const schema = <const F extends Fields>(name: string, fields: F) =>
-  message({ name, versions: '0', flexible: '0+', fields });
-const nullableBytes = bytes('0', { nullable: '0' });
-const target = { topicId: uuid('0'), partition: int32('0') } as const;
-
-const messageKey = schema('ScheduledMessageKey', { id: int64('0') });
-const messageValue = schema('ScheduledMessageValue', {
-  ...target,
-  dueMs: int64('0'),
-  key: nullableBytes,
-  value: nullableBytes,
-  headers: array('0', { key: bytes('0'), value: nullableBytes }),
-});
-const receiptsKey = schema('ScheduleReceiptsKey', { ...target, producerId: int64('0') });
-const receiptsValue = schema('ScheduleReceiptsValue', {
+const receiptsKey = schedulerSchema('ScheduleReceiptsKey', { ...targetFields, producerId: int64('0') });
+const receiptsValue = schedulerSchema('ScheduleReceiptsValue', {
   timestampMs: int64('0'),
   batches: array('0', {
     producerEpoch: int16('0'),
@@ -111,12 +99,6 @@ const receiptsValue = schema('ScheduleReceiptsValue', {
     storedCount: int32('0'),
     result: int64('0'),
   }),
-});
-const deliveryKey = schema('ScheduledDeliveryKey', target);
-const deliveryValue = schema('ScheduledDeliveryValue', {
-  producerId: int64('0'),
-  baseSequence: int32('0'),
-  ids: array('0', 'int64'),
 });
 
 export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
@@ -168,13 +150,28 @@ export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
 };
 
 function decodeMessage(bytes: Buffer): ScheduledMessage {
-  const { topicId, partition, dueMs, key, value, headers } = bodyOf(messageValue, VERSION, bytes);
+  const { topicId, partition, dueMs, key, value, headers, originalId } = bodyOf(messageValue, VERSION, bytes);
   const named = headers.map((header) => ({ key: header.key.toString(), value: header.value }));
-  return { topicId, partition, dueMs, key, value, headers: named };
+  return { topicId, partition, dueMs, key, value, headers: named, originalId };
 }
 
-const requestSchema = schema('SchedulerRequest', {
-  ...target,
+/**
+ * Decodes a message record of another cluster's scheduler, which is untrusted. The result has its `originalId`.
+ * @throws DecodeError
+ */
+export function decodeCopy(key: Buffer | null, value: Buffer | null): ScheduledMessage & { originalId: number } {
+  if (key === null || value === null) throw new DecodeError('a copied message needs a key and a value');
+  // Count the headers before decoding them. They follow the target, the due time, the key and the value.
+  const reader = new Reader(value);
+  reader.slice(2 + 16 + 4 + 8);
+  for (let field = 0; field < 2; field++) reader.slice(Math.max(reader.bytesLength(true), 0));
+  if (reader.arrayLength(true, 3) > MAX_HEADERS) throw new DecodeError('a copied message has too many headers');
+  const { originalId = -1, ...message } = decodeMessage(value);
+  return { ...message, originalId: originalId < 0 ? bodyOf(messageKey, VERSION, key).id : originalId };
+}
+
+const requestSchema = schedulerSchema('SchedulerRequest', {
+  ...targetFields,
   producerId: int64('0', { default: -1 }),
   producerEpoch: int16('0'),
   baseSequence: int32('0'),
@@ -189,6 +186,8 @@ const requestSchema = schema('SchedulerRequest', {
   isAppended: bool('0'),
   /** The ID of the message to cancel, or −1 if this is not a cancel request. */
   cancelledId: int64('0', { default: -1 }),
+  /** Whether `batch` consists of the message records of another cluster's scheduler. */
+  isCopy: bool('0', { tagged: '0+', tag: 0, default: false }),
 });
 
 /**

@@ -96,7 +96,7 @@ export class SchedulerClient {
     if (request.cancelledId !== undefined && !this.#exists) return 0;
     const value = encodeRequest({ ...request, topicId: target.topicId, partition: target.topicPartition.partition });
     const batch = buildBatch([{ timestamp: clock.now(), key: null, value }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
-    const isIdempotent = request.batch === undefined || (request.producerId ?? -1) >= 0;
+    const isIdempotent = request.batch === undefined || request.isCopy === true || (request.producerId ?? -1) >= 0;
     const deadlineMs = clock.monotonic() + timeoutMs;
     const backoffMs = (failure: unknown, retries: number): number => {
       const { error, message } = toKafkaError(failure);

@@ -67,12 +67,8 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
   }
 
   onLoaded(): void {
-    const { writer, partition, onLoaded } = this.#host;
-    // Start message IDs at or above the log end offset. Every message takes up one offset, so this never reuses the ID
-    // of a message that compaction has removed.
-    this.state.nextId = Math.max(this.state.nextId, writer.logEndOffset(partition));
     this.deliveries.start();
-    onLoaded();
+    this.#host.onLoaded();
   }
 
   /**

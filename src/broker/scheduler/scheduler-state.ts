@@ -27,8 +27,6 @@ export class SchedulerState {
   readonly index = new MessageIndex();
   /** Called when the time of a target's next delivery may have moved earlier. */
   onQueued: (target: Target) => void = () => {};
-  /** The next message ID. It is higher than any ID that is in use or is reserved by a receipt. */
-  nextId = 0;
   readonly #targets = new Map<string, Target>();
   readonly #numbered = new Map<number, Target>();
   /** The IDs of the messages that were scheduled in transactions that are still open, keyed by producer ID. */
@@ -77,7 +75,6 @@ export class SchedulerState {
 
   #add(id: number, offset: number, dueMs: number, target: Target, producerId: number): void {
     this.index.add(id, { offset, dueMs, target: target.number });
-    this.nextId = Math.max(this.nextId, id + 1);
     target.count++;
     this.#use(target, 1);
     if (producerId === NO_PRODUCER_ID) this.#enqueue(id);
@@ -109,9 +106,6 @@ export class SchedulerState {
     if (receipts === null) target.receipts.delete(integerKey(producerId));
     else target.receipts.set(integerKey(producerId), { ...receipts, producerId });
     this.#use(target, (target.receipts.size - size) * RECEIPTS_WEIGHT);
-    for (const { result, count, storedCount } of receipts?.batches ?? []) {
-      if (storedCount < count) this.nextId = Math.max(this.nextId, result + count);
-    }
   }
 
   #use({ key: { topicId } }: Target, amount: number): void {

@@ -5,6 +5,7 @@
  * | Extension | Selected by |
  * | --- | --- |
  * | append to a mirror partition, or stop it (ADR 0093) | a reserved transactional ID |
+ * | copy delayed messages to a mirror partition (ADR 0130) | another reserved transactional ID |
  * | schedule or cancel messages (ADR 0098) | a reserved base offset |
  * | request from a broker to the scheduler | the same base offset, on `__scheduled_messages` |
  * | scheduled records in an ordinary batch | record headers, which the log finds while validating the batch |
@@ -17,7 +18,7 @@ import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
 import { mayDoToCluster } from '../access/access.ts';
 import type { PartitionWrite, ProduceCall } from './partition-write.ts';
-import { isSchedulerRequest, serveBroker, serveClient } from './scheduling.ts';
+import { isSchedulerRequest, serveBroker, serveClient, serveCopies } from './scheduling.ts';
 
 export { ScheduledRecords } from './scheduling.ts';
 
@@ -53,6 +54,12 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
   if (topic === SCHEDULED_MESSAGES_TOPIC && isSchedulerRequest(records)) {
     serveBroker(write.index, records, context, broker).then(
       ({ result, refusal }) => write.respond(result, refusal),
+      (thrown) => write.refused(thrown),
+    );
+  } else if (mirrorOperation === 'schedule') {
+    const partition = write.authorize(topic);
+    serveCopies(partition, write.checkBatch(partition, records), request, broker).then(
+      (result) => write.respond(result, null),
       (thrown) => write.refused(thrown),
     );
   } else if (mirrorOperation !== undefined) {

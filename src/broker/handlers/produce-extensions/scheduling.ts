@@ -8,7 +8,7 @@ import { validateForLeader } from '../../log/appends/batch-validator.ts';
 import { checkRecords } from '../../log/appends/record-check.ts';
 import { splitScheduled } from '../../log/appends/scheduled-records.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
+import { decodeCopy, decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
 import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import { CloseConnection } from '../handler.ts';
@@ -82,6 +82,24 @@ export async function serveClient(
   return schedulerClient.request(partition, { ...producer, batch: scheduled }, timeoutMs, () =>
     partition.checkOnline(),
   );
+}
+
+/** Stores delayed messages that a restore or a promotion has read from another cluster. Resolves with their number. */
+export async function serveCopies(
+  partition: Partition,
+  bytes: Buffer,
+  request: ProduceRequest,
+  { schedulerClient }: BrokerContext,
+): Promise<number> {
+  partition.checkLeader(-1);
+  const batch = new BatchView(bytes);
+  try {
+    if (batch.compression !== 'none' || !batch.isValid()) throw new Error('the batch is compressed or corrupt');
+    for (const { key, value } of inlineRecords(batch)) decodeCopy(key, value);
+  } catch (cause) {
+    throw new KafkaError('INVALID_RECORD', `invalid delayed messages for ${partition.name}: ${cause}`, { cause });
+  }
+  return schedulerClient.request(partition, { batch: bytes, isCopy: true }, timeoutOf(request));
 }
 
 /** The scheduled records that the log removed from an ordinary batch. They are stored after the rest of the batch. */

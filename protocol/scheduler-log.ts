@@ -1,0 +1,32 @@
+/**
+ * The records of __scheduled_messages that backups and mirrors read as well as the scheduler (ADR 0130). A key starts
+ * with its record type, and a value with its version, both as int16.
+ */
+import { array, bytes, type Fields, int32, int64, message, uuid } from './schema/table.ts';
+
+export const SchedulerRecordType = { MESSAGE: 0, RECEIPTS: 1, DELIVERY: 2 } as const;
+
+export const schedulerSchema = <const F extends Fields>(name: string, fields: F) =>
+  message({ name, versions: '0', flexible: '0+', fields });
+
+/** The fields that identify the partition to which messages are delivered. */
+export const targetFields = { topicId: uuid('0'), partition: int32('0') } as const;
+const nullableBytes = bytes('0', { nullable: '0' });
+
+export const messageKey = schedulerSchema('ScheduledMessageKey', { id: int64('0') });
+export const messageValue = schedulerSchema('ScheduledMessageValue', {
+  ...targetFields,
+  dueMs: int64('0'),
+  key: nullableBytes,
+  value: nullableBytes,
+  headers: array('0', { key: bytes('0'), value: nullableBytes }),
+  /** For a message that a restore or a mirror has copied, the ID that its producer was given. Otherwise −1. */
+  originalId: int64('0', { tagged: '0+', tag: 0, default: -1 }),
+});
+
+export const deliveryKey = schedulerSchema('ScheduledDeliveryKey', targetFields);
+export const deliveryValue = schedulerSchema('ScheduledDeliveryValue', {
+  producerId: int64('0'),
+  baseSequence: int32('0'),
+  ids: array('0', 'int64'),
+});
