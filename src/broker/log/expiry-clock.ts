@@ -182,8 +182,9 @@ export function hoursOf({ aheadMs }: ClockJump): string {
 
 export function clockJumpAdvice({ remainingMs }: ClockJump): string {
   return (
-    `In ${Math.ceil(remainingMs / MINUTE_MS)} min, records and committed offsets will expire by the new time. If the ` +
-    'clock is wrong, correct it and restart the broker before then, or raise samsa.clock.jump.grace.ms. If it is ' +
-    'right, no action is needed.'
+    `In ${Math.ceil(remainingMs / MINUTE_MS)} min, records and committed offsets will expire by the new time. Until ` +
+    'then, delayed messages and retries that are due by the new time are held back. If the clock is wrong, correct it ' +
+    'and restart the broker before then, or raise samsa.clock.jump.grace.ms. If it is right, deliver them now with ' +
+    '`samsa config set broker default samsa.clock.jump.grace.ms=0`, and unset that config afterwards.'
   );
 }

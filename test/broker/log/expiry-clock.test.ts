@@ -51,6 +51,17 @@ it('the expiry clock keeps running during the grace period after a clock jump, a
   expect(expiryClock.now()).toBe(NOW + 119 * MINUTE_MS + 8 * DAY_MS);
 });
 
+it('after a weekend of downtime, the warning says that overdue jobs are held back, and how to release them', async () => {
+  const { ports } = await opened();
+  await ports.fs.replaceFile('/data/.samsa-clock', `${NOW - 2 * DAY_MS} -1\n`);
+  const warnings: unknown[] = [];
+  const logger = { ...silentLogger, warn: (_: unknown, message?: string) => void warnings.push(message) };
+  const clock = new ExpiryClock({ ...ports, logger, directory: '/data', suspendedMs: () => 0, graceMs: () => DAY_MS });
+  clock.start();
+  await clock.stop();
+  expect(warnings).toEqual([expect.stringMatching(/delayed messages and retries .* held back.*grace\.ms=0/)]);
+});
+
 it('compaction pauses during the grace period after a clock jump', async () => {
   const { clock, ports, expiryClock } = await opened();
   const config = { ...defaultLogConfig, cleanupPolicy: new Set(['compact'] as const), segmentBytes: 100 };
