@@ -1,3 +1,4 @@
+import { recordStates } from './structs.ts';
 import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
 export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
@@ -23,6 +24,8 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
      * and its own start offset, which may be ahead of the persisted one.
      */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
+    /** Samsa extension. With `asksLeader`, requests the `states` field as well. */
+    asksStates: bool('0+', { tagged: '0+', tag: 10_001, default: false, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('0+'),
@@ -63,6 +66,7 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
             },
             { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true },
           ),
+          states: recordStates(10_001),
         }),
       }),
       errorCode: int16('0+'),

@@ -1,3 +1,4 @@
+import { recordStates } from './structs.ts';
 import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
 export const ALTER_SHARE_GROUP_OFFSETS = api({
@@ -13,6 +14,7 @@ export const ALTER_SHARE_GROUP_OFFSETS = api({
       partitions: array('0+', {
         partitionIndex: int32('0+'),
         startOffset: int64('0+'),
+        states: recordStates(10_000),
       }),
     }),
   },

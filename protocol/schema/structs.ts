@@ -136,3 +136,14 @@ export const namedTopicPartitions = {
 export const describedAssignment = {
   topicPartitions: array('0+', namedTopicPartitions),
 } as const satisfies Fields;
+
+/**
+ * A Samsa extension with the state of the records from the start offset onwards, as in `__share_group_state`. It lets a
+ * copy of a queue skip the finished records behind an unfinished one (ADR 0131).
+ */
+export const recordStates = (tag: number) =>
+  array(
+    '0+',
+    { firstOffset: int64('0+'), lastOffset: int64('0+'), deliveryState: int8('0+'), deliveryCount: int16('0+') },
+    { tagged: '0+', tag, ignorable: true },
+  );

@@ -47,9 +47,15 @@ export async function listOffsetsOnce(
   partitions: readonly TopicPartition[],
   timestamp: number,
   isolation: Isolation = 'read_uncommitted',
-): Promise<{ readonly found: ReadonlyMap<string, number>; readonly failure: unknown }> {
+): Promise<{
+  readonly found: ReadonlyMap<string, number>;
+  /** The timestamps of the records at those offsets, or −1 if the lookup was not by time. */
+  readonly timestamps: ReadonlyMap<string, number>;
+  readonly failure: unknown;
+}> {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
   const found = new Map<string, number>();
+  const timestamps = new Map<string, number>();
   const failures: unknown[] = [...leaderless.values()];
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const body = {
@@ -62,11 +68,12 @@ export async function listOffsetsOnce(
     };
     const { topics } = await cluster.toLeader(leader, led, LIST_OFFSETS, body, { maxVersion: LIST_OFFSETS_VERSION });
     for (const { name: topic, partitions: responses } of topics) {
-      for (const { partitionIndex: partition, errorCode, offset } of responses) {
+      for (const { partitionIndex: partition, errorCode, offset, timestamp: timestampMs } of responses) {
         const name = partitionName({ topic, partition });
         const error = errorOf({ errorCode }, `ListOffsets for ${name}`);
         if (error === null) {
           found.set(name, offset);
+          timestamps.set(name, Number(timestampMs));
         } else {
           cluster.forgetLeader(topic, partition);
           failures.push(error);
@@ -75,7 +82,7 @@ export async function listOffsetsOnce(
     }
   };
   await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
-  return { found, failure: worstOf(failures) };
+  return { found, timestamps, failure: worstOf(failures) };
 }
 
 /** Selects the error to report: the first non-retriable one, or the first one if all are retriable. */

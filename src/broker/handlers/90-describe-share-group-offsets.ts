@@ -25,7 +25,8 @@ export const describeShareGroupOffsets = handler({
     const groups = request.groups.map(async ({ groupId, topics }) => {
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
-        if (request.asksLeader) return { groupId, topics: await describeLed(groupId, topics ?? [], context, broker) };
+        if (request.asksLeader)
+          return { groupId, topics: await describeLed(groupId, topics ?? [], request.asksStates, context, broker) };
         return { groupId, topics: await describe(groupId, topics, context, broker) };
       } catch (failure) {
         const { errorCode, message } = toKafkaError(failure);
@@ -74,6 +75,7 @@ async function describe(
 async function describeLed(
   groupId: string,
   requested: readonly Topic[],
+  withStates: boolean,
   context: RequestContext,
   broker: BrokerContext,
 ) {
@@ -82,7 +84,7 @@ async function describeLed(
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
       const partition = broker.replicas.get({ topic, partition: partitionIndex });
       partition.checkLeader(-1);
-      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition)) };
+      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition, withStates)) };
     } catch (failure) {
       return response(partitionIndex, toKafkaError(failure));
     }

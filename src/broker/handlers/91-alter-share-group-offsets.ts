@@ -4,9 +4,10 @@
  */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { checkStates } from '../share/deliveries.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -24,18 +25,27 @@ export const alterShareGroupOffsets = handler({
     const checked = topics.map(({ topicName, partitions }) => {
       const isAllowed = mayDoToTopic(broker, context, AclOperation.READ, topicName);
       const topic = isAllowed ? broker.image().topicsByName.get(topicName) : undefined;
-      const rejections = partitions.map(({ partitionIndex, startOffset }) => {
+      const rejections = partitions.map(({ partitionIndex, startOffset, states }) => {
         if (!isAllowed) return topicForbidden(topicName);
         if (!topic?.partitions.has(partitionIndex)) {
           const where = partitionName({ topic: topicName, partition: partitionIndex });
           return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${where}.`);
         }
+        const invalid = checkStates(startOffset, states);
+        if (invalid !== undefined) return invalid;
         startOffsets.set(topic.id, (startOffsets.get(topic.id) ?? new Map()).set(partitionIndex, startOffset));
         return undefined;
       });
       return { topicName, topicId: topic?.id, partitions, rejections };
     });
     const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, poolClientOf(context));
+    for (const { topicId = '', partitions, rejections } of checked) {
+      for (const [at, { partitionIndex: partition, startOffset, states }] of partitions.entries()) {
+        if (states.length === 0 || rejections[at] !== undefined || failures.get(topicId)?.has(partition)) continue;
+        const key = { groupId, topicId, partition };
+        rejections[at] = await broker.shares.importStates(key, startOffset, states).then(() => undefined, toKafkaError);
+      }
+    }
     const responses = checked.map(({ topicName, topicId, partitions, rejections }) => ({
       topicName,
       topicId,

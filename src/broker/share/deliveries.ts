@@ -2,19 +2,29 @@
  * Reports the delivery state of a share partition's records, which only the partition leader knows. It is used to
  * inspect queues (ADR 0053).
  */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { StateBatch } from '../coordinator/share/persister.ts';
+import { combineBatches } from '../coordinator/share/state-batches.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
-import { NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
+import { isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
-const { AVAILABLE, ACQUIRED } = RecordState;
+const { AVAILABLE, ACQUIRED, ARCHIVING } = RecordState;
 const MAX_LISTED = 20;
+/** The largest value of `group.share.partition.max.record.locks`. */
+const MAX_STATES = 10_000;
 
 /**
- * Builds the `startOffset` and `deliveries` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
+ * Builds the `startOffset`, `deliveries` and `states` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
  * has no sessions. Rejects if the share coordinator returns an error.
  * @param partition must be led by this broker
  */
-export async function deliveriesIn(shares: SharePartitions, groupId: string, partition: Partition) {
+export async function deliveriesIn(
+  shares: SharePartitions,
+  groupId: string,
+  partition: Partition,
+  withStates: boolean,
+) {
   const { runs, startOffset } =
     shares.find(groupId, partition)?.window ?? (await storedWindow(shares, groupId, partition));
   const nowMs = shares.ports.clock.monotonic();
@@ -37,7 +47,30 @@ export async function deliveriesIn(shares: SharePartitions, groupId: string, par
     delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),
   };
-  return { startOffset, deliveries };
+  return { startOffset, deliveries, states: withStates ? statesOf(runs, startOffset) : [] };
+}
+
+function statesOf(runs: readonly Run[], startOffset: number): StateBatch[] {
+  const states = combineBatches(runs.flatMap(stateOf), startOffset).slice(0, MAX_STATES);
+  return unfinishedCount(states) > MAX_STATES
+    ? states.filter(({ deliveryState }) => isComplete(deliveryState))
+    : states;
+}
+
+function unfinishedCount(states: readonly StateBatch[]): number {
+  return states.reduce((sum, state) => sum + (isComplete(state.deliveryState) ? 0 : sizeOf(state)), 0);
+}
+
+/**
+ * The state for a copy of the queue. A delivery counts only once its outcome is final, so a record whose dead letter may
+ * not have been written is delivered again.
+ */
+function stateOf({ firstOffset, lastOffset, deliveryState, deliveryCount }: Run): StateBatch[] {
+  const isHeld = deliveryState === ACQUIRED || deliveryState === ARCHIVING;
+  const state = isHeld
+    ? { deliveryState: AVAILABLE, deliveryCount: deliveryCount - 1 }
+    : { deliveryState, deliveryCount };
+  return state.deliveryState === AVAILABLE && state.deliveryCount === 0 ? [] : [{ firstOffset, lastOffset, ...state }];
 }
 
 function isDelayed({ deliveryState, dueMs }: Run): boolean {
@@ -54,4 +87,20 @@ async function storedWindow({ ports }: SharePartitions, groupId: string, partiti
   const window = new Window(startOffset, stateBatches);
   window.moveStart(partition.log.logStartOffset);
   return window;
+}
+
+/**
+ * Returns an error unless a leader could have produced these record states: few, in order, and none of them acquired.
+ */
+export function checkStates(startOffset: number, states: readonly StateBatch[]): KafkaError | undefined {
+  const isValid = ({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch, at: number): boolean =>
+    firstOffset > (states[at - 1]?.lastOffset ?? startOffset - 1) &&
+    lastOffset >= firstOffset &&
+    lastOffset - startOffset < 2 ** 31 - 1 &&
+    deliveryCount >= 0 &&
+    // Archiving records are excluded, because each of them would become a dead letter.
+    (deliveryState === AVAILABLE || isComplete(deliveryState));
+  const isSmall = states.length <= MAX_STATES && unfinishedCount(states) <= MAX_STATES;
+  if (states.length === 0 || (startOffset >= 0 && isSmall && states.every(isValid))) return undefined;
+  return new KafkaError('INVALID_REQUEST', `expected at most ${MAX_STATES} valid record states in ascending order`);
 }

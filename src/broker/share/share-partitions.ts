@@ -1,14 +1,17 @@
 /** Manages a broker's share partitions and share sessions. Corresponds to Kafka's `SharePartitionManager`. */
+
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { type ShareGroupSettings, shareGroupSettings } from '../config/share-group-config.ts';
+import type { SharePartitionKey, StateBatch } from '../coordinator/share/persister.ts';
 import { SHARE_VERSION } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { Partition } from '../replication/partition.ts';
 import { SharePartition } from './share-partition.ts';
 import type { ShareGroup, SharePorts } from './share-ports.ts';
 import { type ShareMember, ShareSessions } from './share-sessions.ts';
+import { isComplete, sizeOf } from './window.ts';
 
 const FIRST_VERSION_WITH_DEAD_LETTERS = 2;
 
@@ -64,6 +67,21 @@ export class SharePartitions {
     const share = this.find(groupId, partition) ?? this.#create(groupId, partition);
     share.open();
     return share;
+  }
+
+  /**
+   * Stores record states that were copied from another cluster. Call it after the start offset has been altered, while
+   * the group is empty. This broker need not lead the partition.
+   * @param states must have passed `checkStates`
+   */
+  async importStates(key: SharePartitionKey, startOffset: number, states: readonly StateBatch[]): Promise<void> {
+    const { persister } = this.ports;
+    const { stateEpoch } = await persister.readSummary(key);
+    const leaderEpoch =
+      this.#options.image().topicsById.get(key.topicId)?.partitions.get(key.partition)?.leaderEpoch ?? 0;
+    const complete = states.filter(({ deliveryState }) => isComplete(deliveryState));
+    const deliveryCompleteCount = complete.reduce((sum, state) => sum + sizeOf(state), 0);
+    await persister.write(key, { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: states });
   }
 
   /** Notifies the share partitions of a change to their underlying partition. Must be called for every such change. */

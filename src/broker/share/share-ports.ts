@@ -20,7 +20,7 @@ export interface DeadRecords {
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
-  readonly persister: Pick<Persister, 'read' | 'write'>;
+  readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
   /** Resolves when the records are in the group's dead-letter topic. Rejects if all attempts fail. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */

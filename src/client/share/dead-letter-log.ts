@@ -2,7 +2,12 @@
  * Reads a queue's dead-letter topic, and the state that tracks which dead letters have been resolved, that is, retried
  * or discarded (ADR 0099). The functions in this module do not retry after transient errors.
  */
-import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import {
+  ConfigResourceType,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  MAX_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { DLQ_HEADER_PREFIX, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -13,7 +18,7 @@ import { throwIfFailed } from '../errors.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../fetch.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { type Isolation, listOffsetsOnce } from '../offsets.ts';
-import { contains, type Range, without } from './offset-ranges.ts';
+import { contains, merged, type Range, without } from './offset-ranges.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 
 /**
@@ -24,6 +29,9 @@ const CHUNK_MESSAGES = 500;
 /** Compaction keeps the topic of resolved dead letters far smaller than this. */
 const MAX_RESOLVED_BYTES = 64 * 1024 ** 2;
 const RESOLVED_READ_BYTES = 4 * 1024 ** 2;
+/** How many earlier topics of the same name are considered as originals of the dead-letter topic. */
+const MAX_PREDECESSORS = 4;
+const SPAN_HEADER = 'samsa-dlq-span';
 const DELETE_ADVICE = 'If you delete that topic, resolved dead letters are listed again';
 
 export interface DeadLetterLog {
@@ -98,21 +106,66 @@ export async function boundsOf(
 }
 
 /** The name of the compacted topic that tracks which dead letters have been retried or discarded. */
-export function resolvedTopicOf({ topic }: DeadLetterLog): string {
+export function resolvedTopicOf({ topic }: Pick<DeadLetterLog, 'topic'>): string {
   return topic + RESOLVED_TOPIC_SUFFIX;
 }
 
 /**
  * The key includes the topic ID. Otherwise, if the dead-letter topic were recreated, the old state would mark its new
- * dead letters as resolved.
+ * dead letters as resolved. A restored or mirrored topic has a new ID too; see `inheritedRanges`.
  */
 function keyOf({ queue, topicId }: DeadLetterLog, partition: number): string {
   return JSON.stringify({ queue, topicId, partition });
 }
 
+/** Returns the partition of this queue that a key belongs to, whatever its topic ID. */
+function partitionOfKey({ queue }: DeadLetterLog, key: string): number | undefined {
+  const prefix = `{"queue":${JSON.stringify(queue)},"topicId":"`;
+  const found = key.startsWith(prefix) ? /^[\w-]{22}","partition":(\d{1,9})}$/.exec(key.slice(prefix.length)) : null;
+  return found === null ? undefined : Number(found[1]);
+}
+
+/** The timestamp of a partition's first record, and its largest timestamp. */
+type Span = readonly [firstMs: number, lastMs: number];
+
+export async function spanOf(cluster: Cluster, { topic }: DeadLetterLog, partition: number): Promise<Span> {
+  const place = { topic, partition };
+  return [(await recordAt(cluster, place, 0)).timestamp, (await recordAt(cluster, place, MAX_TIMESTAMP)).timestamp];
+}
+
+async function recordAt(cluster: Cluster, place: TopicPartition, timestamp: number) {
+  const { found, timestamps, failure } = await listOffsetsOnce(cluster, [place], timestamp);
+  if (failure !== undefined) throw failure;
+  return { offset: found.get(partitionName(place))!, timestamp: timestamps.get(partitionName(place))! };
+}
+
 /** Builds the record that stores the resolved offset ranges of one partition, replacing those stored before. */
-export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: readonly Range[]): Message {
-  return { partition: 0, key: keyOf(log, partition), value: JSON.stringify(ranges) };
+export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: readonly Range[], span: Span): Message {
+  const headers = { [SPAN_HEADER]: span.join(' ') };
+  return { partition: 0, key: keyOf(log, partition), value: JSON.stringify(ranges), headers };
+}
+
+/**
+ * Returns the part of a state record for another topic ID that applies to this topic. A copy has the same timestamps as
+ * its original, whereas a recreated topic has only later ones, and so does a copy after its last copied record (ADR
+ * 0131). An older state record has no span, but is newer than the dead letters that it covers.
+ */
+async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: number, state: ConsumedMessage) {
+  const [, firstMs = 0, lastMs = state.timestamp] =
+    /^(\d{1,15}) (\d{1,15})$/.exec(headerOf(state, SPAN_HEADER) ?? '') ?? [];
+  const place = { topic: log.topic, partition };
+  const { offset: start } = await recordAt(cluster, place, Number(firstMs));
+  if (start < 0) return [];
+  const { offset: later } = await recordAt(cluster, place, Math.max(Number(lastMs), 0) + 1);
+  const end = later < 0 ? log.bounds[partition]![1] : later;
+  if (end <= start) return [];
+  return without(
+    merged(parseRanges(state.value, state.topic)),
+    merged([
+      [0, start],
+      [end, Number.POSITIVE_INFINITY],
+    ]),
+  );
 }
 
 /**
@@ -124,6 +177,7 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
   const state = { topic: resolvedTopicOf(log), partition: 0 };
   // Keep only this queue's keys: anyone who may write to the topic chooses the others.
   const values = new Map<string, Buffer | null>(log.bounds.map((_, partition) => [keyOf(log, partition), null]));
+  const others = log.bounds.map((): ConsumedMessage[] => []);
   const budget = new ScanBudget(state.topic, MAX_RESOLVED_BYTES, DELETE_ADVICE);
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
@@ -134,11 +188,27 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
         { isolation: 'read_committed', maxBytes: RESOLVED_READ_BYTES },
       );
       budget.spend(read.messages);
-      for (const { key, value } of read.messages) if (values.has(String(key))) values.set(String(key), value);
+      for (const message of read.messages) {
+        const key = String(message.key);
+        const partition = partitionOfKey(log, key) ?? -1;
+        if (values.has(key)) values.set(key, message.value);
+        else if (others[partition] !== undefined) {
+          const kept = others[partition].filter((each) => String(each.key) !== key);
+          others[partition] = [...kept, message].slice(-MAX_PREDECESSORS);
+        }
+      }
       offset = read.nextOffset;
     }
   }
-  return log.bounds.map((_, partition) => parseRanges(values.get(keyOf(log, partition)), state.topic));
+  const resolved: Range[][] = [];
+  for (const [partition, predecessors] of others.entries()) {
+    // The topic's own state includes what it has inherited.
+    const own = values.get(keyOf(log, partition));
+    const inherited: Range[][] = [];
+    for (const each of own ? [] : predecessors) inherited.push(await inheritedRanges(cluster, log, partition, each));
+    resolved.push(own ? parseRanges(own, state.topic) : merged(inherited.flat()));
+  }
+  return resolved;
 }
 
 function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {

@@ -24,6 +24,7 @@ import {
   readResolved,
   resolvedRecord,
   resolvedTopicOf,
+  spanOf,
   unresolved,
 } from './dead-letter-log.ts';
 import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
@@ -260,6 +261,7 @@ class Resolution {
     const done = without(covered, rangesOf(kept));
     if (done.length === 0) return covered;
     const producer = await this.#prepare();
+    const span = await this.#cluster.retrying(() => spanOf(this.#cluster, this.#log, partition));
     const commit = () =>
       producer.run(this.#cluster, async (transaction) => {
         const log = this.#log;
@@ -270,7 +272,7 @@ class Resolution {
         // Treat offsets that have been deleted from the log as resolved, so that the ranges of old dead letters merge
         // into a single range.
         const deleted: Range = [0, log.bounds[partition]![0]];
-        const state = resolvedRecord(log, partition, merged([deleted, ...resolved, ...done]));
+        const state = resolvedRecord(log, partition, merged([deleted, ...resolved, ...done]), span);
         await transaction.send(resolvedTopicOf(log), [state]);
         await transaction.send(
           retryTopicOf(log.queue),

@@ -19,7 +19,7 @@ import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
-import { type ShareOffset, shareOffsets } from './share-offsets.ts';
+import { type RecordStates, type ShareOffset, shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
 
@@ -27,7 +27,7 @@ type Deliveries = NonNullable<
   Decoded<
     typeof describeShareGroupOffsetsResponse
   >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
-> & { readonly startOffset: number };
+> & { readonly startOffset: number; readonly states: readonly RecordStates[] };
 
 /**
  * A queue's message counts. A count is null if a broker does not report it; for example, Apache Kafka has no API for
@@ -184,16 +184,17 @@ export async function deliveriesOf(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[],
+  { asksStates = false } = {},
 ): Promise<Map<string, Deliveries>> {
   const found = new Map<string, Deliveries>();
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
-    const body = { groups: [{ groupId, topics }], asksLeader: true };
+    const body = { groups: [{ groupId, topics }], asksLeader: true, asksStates };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
-      for (const { partitionIndex: partition, startOffset, deliveries } of responses) {
+      for (const { partitionIndex: partition, startOffset, deliveries, states } of responses) {
         if (deliveries === null) cluster.forgetLeader(topic, partition);
-        else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset });
+        else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset, states });
       }
     }
   };

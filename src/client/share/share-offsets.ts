@@ -19,6 +19,14 @@ export interface ShareOffset extends TopicPartition {
   readonly lag: number | null;
 }
 
+/** Consecutive records with the same delivery state, as in `__share_group_state`. Both offsets are inclusive. */
+export interface RecordStates {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly deliveryState: number;
+  readonly deliveryCount: number;
+}
+
 /** Whether a share group with this ID exists. */
 export async function isShareGroup(cluster: Cluster, groupId: string): Promise<boolean> {
   // Only classic groups can have an empty ID; the APIs for other group types reject it.
@@ -72,17 +80,24 @@ function offsetsIn({ topics }: Decoded<typeof describeShareGroupOffsetsResponse>
   return found.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
 }
 
-/** Sets start offsets and clears the delivery state. Rejects with NON_EMPTY_GROUP if the group has members. */
+/**
+ * Sets start offsets and replaces the delivery state with `states`, which Apache Kafka ignores. Rejects with
+ * NON_EMPTY_GROUP if the group has members.
+ */
 export async function alterShareOffsets(
   cluster: Cluster,
   groupId: string,
-  offsets: readonly (TopicPartition & { readonly offset: number })[],
+  offsets: readonly (TopicPartition & { readonly offset: number; readonly states?: readonly RecordStates[] })[],
 ): Promise<void> {
   const topics = [...new Set(offsets.map(({ topic }) => topic))].map((topicName) => ({
     topicName,
     partitions: offsets
       .filter(({ topic }) => topic === topicName)
-      .map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
+      .map(({ partition, offset, states = [] }) => ({
+        partitionIndex: partition,
+        startOffset: offset,
+        states: [...states],
+      })),
   }));
   await cluster.toCoordinator(groupId, ALTER_SHARE_GROUP_OFFSETS, { groupId, topics }, (response) => {
     throwIfFailed(response, `group ${groupId}`);
