@@ -91,6 +91,20 @@ export interface MirrorReport {
     readonly notes: readonly string[];
     readonly waitingFor: string | null;
   } | null;
+  /** Set only in the last report of a mirror, by the broker that has promoted it. */
+  readonly account?: PromotionAccount;
+}
+
+export interface PromotionAccount {
+  /** The numbers of groups with copied offsets, of copied ACLs and schema subjects, and of pending delayed messages. */
+  readonly copied: {
+    readonly groups: number;
+    readonly acls: number;
+    readonly subjects: number;
+    readonly delayedMessages: number;
+  };
+  /** One sentence for each thing that was not copied, with the reason. */
+  readonly notCopied: readonly string[];
 }
 
 export const MAX_FAILING_TOPICS = 20;

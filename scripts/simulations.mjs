@@ -13,6 +13,7 @@ export const simulations = {
   tiered: { does: 'the same with tiered topics, and a store that fails', seeds: 1000 },
   transactions: { does: 'transactions on one broker', seeds: 1000 },
   mirror: { does: 'a mirror between two clusters that both fail, and its promotion', seeds: 250 },
+  copies: { does: 'a queue that is restored, promoted, restarted and recreated, against a model', seeds: 250 },
   scheduler: { does: 'delayed messages, cancellations and long retries while brokers fail', seeds: 500 },
   queues: { does: 'a share group whose workers and brokers fail', seeds: 1000 },
   topics: { does: 'topics are created while nodes crash', seeds: 1000 },

@@ -133,7 +133,7 @@ try {
   await step(
     'after promotion, the mirrored topics have the same records at the same offsets as the source topics',
     async () => {
-      const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --timeout 120 --json'));
+      const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --idle 2 --timeout 120 --json'));
       assert.deepEqual(warnings, ["ACLs are not copied, because the source's user lacks DESCRIBE on the cluster"]);
       expected = await contents(source);
       assert.ok(Object.values(expected).flat().length > 10_000);

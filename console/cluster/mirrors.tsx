@@ -15,7 +15,7 @@ export function Mirrors() {
         {source === null ? 'State' : `From ${source}`}: {state}
         {waitingFor !== null && `, waiting for ${waitingFor}`}. Its topics are read-only until it is promoted.
       </p>
-      {[...new Set([...problems, ...notes])].map((text) => (
+      {[...new Set([...problems, ...topics.flatMap(({ missed }) => missed ?? []), ...notes])].map((text) => (
         <p key={text} className="note">
           {text}
         </p>

@@ -24,6 +24,7 @@ it.each([
     source: from,
     topics,
     warnings: [],
+    notCopied: [expect.stringContaining('--topics'), expect.stringContaining('never copied')],
     dryRun: true,
   });
   expect(await json('samsa mirror status')).toEqual([]);
@@ -37,7 +38,11 @@ it.each([
     expect(await samsa(port, 'samsa cluster')).toContain(`mirror old is copying 1 topic from ${from}`);
     await source.stop();
   }
-  expect(await samsa(port, promotion)).toContain('promoted mirror old, making 1 topic writable');
+  const promoted = await samsa(port, promotion === force ? promotion : `${promotion} --idle 1s`);
+  expect(promoted).toContain('promoted mirror old, making 1 topic writable');
+  expect(promoted).toMatch(
+    promotion === force ? /not copied:\n.* was forced/ : /also copied: 1 group.*\nnot copied:\n/,
+  );
   await samsa(port, 'samsa produce orders', 'c\n');
   expect(await samsa(port, 'samsa consume orders -o earliest -e -f %o%s,')).toBe('0a,1b,2c,');
   if (promotion === promote) expect(await samsa(port, 'samsa consume orders -G readers -c 1')).toContain('b\n');

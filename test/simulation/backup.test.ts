@@ -343,13 +343,11 @@ describe('a restore', () => {
     }
   });
 
-  it('reports the delayed messages that were not included in the backup', async () => {
+  it('reports the delayed messages that the backup includes', async () => {
     const world = await Backups.start([1]);
     await world.produce({ value: 'a', delayMs: 3_600_000 }, { value: 'b', delayMs: 3_600_000 });
-    expect((await world.backUp()).warnings).toEqual([expect.stringContaining('2 delayed messages')]);
-    expect((await world.restore({ renames: renamed('copy') })).warnings).toEqual([
-      expect.stringContaining('2 delayed messages'),
-    ]);
+    expect(await world.backUp()).toMatchObject({ delayedMessages: 2, warnings: [] });
+    expect(await world.restore({ renames: renamed('copy') })).toMatchObject({ delayedMessages: 2, warnings: [] });
   });
 });
 

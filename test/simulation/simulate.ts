@@ -10,6 +10,7 @@ import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
 import { runCluster, runDurableCluster } from './cluster/run-cluster.ts';
+import { plantedCopyBugs, runQueueCopies } from './copies/run-queue-copies.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
 import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
@@ -35,6 +36,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   queues: runShareGroup,
   scheduler: runScheduler,
   mirror: runMirror,
+  copies: runQueueCopies,
   topics: runCreatedTopics,
   producers: runIdempotentProducers,
   quorum: runQuorum,
@@ -51,6 +53,7 @@ if (kind === 'planted') {
     ...plantedSchedulerBugs,
     ...plantedTierBugs,
     ...plantedMirrorBugs,
+    ...plantedCopyBugs,
     ...plantedBalancingBugs,
   });
 } else await simulate(simulations[kind]!);

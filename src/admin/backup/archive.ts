@@ -8,14 +8,17 @@
  *     pruning.json.gz            the segments that are being deleted
  *     segments/TOPIC-ID/N/….log  record batches, named as in tiered storage
  */
+
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Acl } from '../../../protocol/acls.ts';
-import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
 import { bytesSource, type Store, StoreError } from '../../common/storage/store.ts';
+import { deletedBefore } from '../copy/account.ts';
+import type { GroupConfigs } from '../copy/group-configs.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import type { TopicDefinition } from '../copy/topics.ts';
 import type { Quota } from '../quotas.ts';
@@ -53,8 +56,8 @@ export interface ArchivedPartition extends ArchivedLog {
 
 export interface ArchivedTopic extends Omit<TopicDefinition, 'partitions'> {
   /**
-   * The topic's role in the backup. `history` marks the internal topics of the group and transaction coordinators,
-   * which a restore reads but does not recreate.
+   * The topic's role in the backup. `history` marks the internal topics of the group and transaction coordinators
+   * and of the scheduler, which a restore reads but does not recreate.
    */
   readonly role: 'data' | 'schemas' | 'history';
   readonly partitions: readonly ArchivedPartition[];
@@ -63,7 +66,7 @@ export interface ArchivedTopic extends Omit<TopicDefinition, 'partitions'> {
 /** The cluster state other than topics. */
 export interface ClusterState {
   readonly offsets: readonly GroupOffset[];
-  readonly groupConfigs: readonly { readonly group: string; readonly configs: Readonly<Record<string, string>> }[];
+  readonly groupConfigs: readonly GroupConfigs[];
   readonly acls: readonly Acl[];
   readonly quotas: readonly Quota[];
   /** The names of the SCRAM users. Their credentials cannot be backed up, because brokers never return them. */
@@ -74,11 +77,10 @@ export interface Backup extends ClusterState {
   readonly id: string;
   readonly clusterId: string;
   readonly topics: readonly ArchivedTopic[];
-  /**
-   * The number of delayed messages that were still waiting for delivery at the time of the backup. Those messages are
-   * not archived.
-   */
+  /** The number of pending delayed messages that the backup lacks, because it has no copy of the scheduler's log. */
   readonly delayedMessages?: number;
+  /** Whether topics were selected, in which case the scheduler's log has no messages for the others. */
+  readonly isSelection?: boolean;
 }
 
 export interface Checkpoint {
@@ -165,6 +167,20 @@ export function segmentsOf({ topics }: Pick<Backup, 'topics'>): Map<string, Arch
     }
   }
   return segments;
+}
+
+/** The offsets of each partition that were deleted after `previous` was taken, and before `backup` could copy them. */
+export function missedOffsets(previous: Pick<Backup, 'topics'> | undefined, backup: Pick<Backup, 'topics'>) {
+  const before = new Map(previous?.topics.map(({ topicId, partitions }) => [topicId, partitions]));
+  return backup.topics.flatMap(({ name: topic, topicId, role, partitions }) =>
+    partitions.flatMap(({ startOffset }, partition) => {
+      // A new partition started at offset 0. A new topic may be a copy, or may not have been selected before.
+      const from = before.has(topicId) ? (before.get(topicId)![partition]?.endOffset ?? 0) : startOffset;
+      if (role !== 'data' || from >= startOffset) return [];
+      const sentence = deletedBefore('backed up', partitionName({ topic, partition }), from, startOffset);
+      return [{ count: startOffset - from, sentence }];
+    }),
+  );
 }
 
 export function totalBytes(objects: Iterable<{ readonly sizeBytes: number }>): number {

@@ -1,7 +1,10 @@
 /** Takes an incremental backup of a running cluster (ADR 0095). */
+
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/mirror.ts';
+import type { BatchView } from '../../../protocol/records/batch.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
@@ -9,13 +12,21 @@ import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { LAST_BACKUP } from '../../common/config/backup-keys.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
-import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import {
+  GROUP_METADATA_TOPIC,
+  SCHEDULED_MESSAGES_TOPIC,
+  SCHEMAS_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
+import { Account, type AccountResult, deletedBefore, someOf } from '../copy/account.ts';
+import { incompleteQueues } from '../copy/group-configs.ts';
+import { withMessagesOf } from '../copy/pending-messages.ts';
+import { readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
 import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
-import { delayedMessageCount } from '../mirror/delayed-messages.ts';
+import { delayedMessageCount, mayReadScheduler, SCHEDULER_PERMISSIONS } from '../mirror/delayed-messages.ts';
 import { noMatch } from '../topic-patterns.ts';
 import {
   Archive,
@@ -26,8 +37,10 @@ import {
   backupId,
   backupTimeMs,
   type Checkpoint,
+  type ClusterState,
   DamagedObject,
   damage,
+  missedOffsets,
   segmentKey,
   segmentsOf,
   totalBytes,
@@ -47,7 +60,7 @@ export interface BackupOptions extends TransferOptions {
   readonly segmentBytes?: number;
 }
 
-export interface BackupResult {
+export interface BackupResult extends AccountResult {
   /** The ID of the new backup, or null for a dry run. */
   readonly id: string | null;
   readonly previousId: string | null;
@@ -55,12 +68,13 @@ export interface BackupResult {
   readonly topics: readonly { readonly topic: string; readonly partitions: number; readonly newOffsets: number }[];
   readonly groups: number;
   readonly acls: number;
+  /** The number of delayed messages and retries that were pending when the backup began, and that it includes. */
+  readonly delayedMessages: number;
   /** Whether the backup includes the schema registry's topic, which `topics` omits. */
   readonly hasSchemas: boolean;
   readonly copiedBytes: number;
   /** The size of all segments that the backup needs. Null after a dry run. */
   readonly totalBytes: number | null;
-  readonly warnings: readonly string[];
 }
 
 interface Topic extends TopicDefinition, Pick<ArchivedTopic, 'role'> {}
@@ -81,22 +95,33 @@ const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions o
 const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
   [GROUP_METADATA_TOPIC]: 'group offsets can be restored only as of the start of each backup',
   [TRANSACTION_STATE_TOPIC]: 'a restore may have to estimate where a transaction ends',
+  [SCHEDULED_MESSAGES_TOPIC]: 'delayed messages are not backed up',
 };
+const NEVER_BACKED_UP =
+  'open transactions, broker configs, passwords, delegation tokens and transactional IDs are never backed up, nor is anything that ACLs hide from this user';
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
-  const warnings = new Set<string>();
-  const warn: Warn = (warning) => void warnings.add(warning);
+  const account = new Account();
+  const { warn, omit } = account;
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
   const { ids, previous } = await openArchive(archive, clusterId, warn);
   const previousId = ids.at(-1) ?? null;
-  const topics = await selectTopics(cluster, options, warn);
+  const topics = await selectTopics(cluster, options, omit);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
   if (previous !== undefined) await checkNotRebuilt(cluster, store, previous, ids);
   const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
-  const delayedMessages = await countDelayedMessages(cluster, names, warn);
+  const pending = await countDelayedMessages(cluster, names, warn);
+  const isSelection = (options.topics ?? []).length > 0;
   // Group offsets are read before the end offsets, so they never point past the archived records.
-  const state = await readClusterState(cluster, new Set(names), warn);
+  const state = await readClusterState(cluster, new Set(names), omit);
+  // A job counts as finished once its retry is stored, which may have created the retry topic and the scheduler's log.
+  const known = new Set(topics.map(({ name }) => name));
+  const isNew = ({ name }: Topic) =>
+    !known.has(name) && (name.startsWith(RETRY_TOPIC_PREFIX) || name === SCHEDULED_MESSAGES_TOPIC);
+  if (state.offsets.some(({ isShareGroup }) => isShareGroup))
+    topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
+  if (isSelection) await reportUnselected(cluster, names, state, account);
   const jobs = await captureOffsets(cluster, topics);
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
@@ -112,32 +137,56 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   for (const { definition, endOffset, log } of jobs) {
     newOffsets.set(definition, (newOffsets.get(definition) ?? 0) + endOffset - log.endOffset);
   }
-  const summary = (included: readonly Topic[]) => ({
-    previousId,
-    topics: included
-      .filter(({ role }) => role === 'data')
-      .map((topic) => ({ topic: topic.name, partitions: topic.partitions, newOffsets: newOffsets.get(topic) ?? 0 })),
-    groups: new Set(state.offsets.map(({ group }) => group)).size,
-    acls: state.acls.length,
-    hasSchemas: included.some(({ role }) => role === 'schemas'),
-    warnings: [...warnings],
-  });
+  const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
+  const archivedTopics = (included: readonly Topic[]) => {
+    const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
+    return included.map((topic) => ({
+      ...topic,
+      partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
+    }));
+  };
+  const summary = (included: readonly Topic[]) => {
+    if (pending > 0 && !hasScheduler(included)) {
+      omit(`this backup leaves out ${count(pending, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`);
+    }
+    for (const { sentence } of missedOffsets(previous, { topics: archivedTopics(included) })) omit(sentence);
+    account.note(NEVER_BACKED_UP);
+    return {
+      previousId,
+      topics: included
+        .filter(({ role }) => role === 'data')
+        .map((topic) => ({ topic: topic.name, partitions: topic.partitions, newOffsets: newOffsets.get(topic) ?? 0 })),
+      groups: new Set(state.offsets.map(({ group }) => group)).size,
+      acls: state.acls.length,
+      delayedMessages: hasScheduler(included) ? pending : 0,
+      hasSchemas: included.some(({ role }) => role === 'schemas'),
+      ...account.result,
+    };
+  };
   if (options.dryRun === true) return { id: null, ...summary(topics), copiedBytes: 0, totalBytes: null };
 
   // Writing the index reserves this location for this cluster's backups.
   if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
-  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, warn);
+  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, account);
   // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
   // the backup, the copied records may belong to the new topic.
   const topicIds = await currentTopicIds(cluster);
-  for (const { name, topicId } of topics) if (!topicIds.has(topicId)) warn(`${name} was deleted during the backup`);
+  for (const { name, topicId } of topics) if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
+  for (const job of previous === undefined ? jobs : []) {
+    const { startOffset, log } = job;
+    if (log.startOffset > startOffset)
+      omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
+  }
   const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
-  const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
-  const archived = included.map((topic) => ({
-    ...topic,
-    partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
-  }));
-  const backup = { id: backupId(timeMs), clusterId, topics: archived, delayedMessages, ...state };
+  const delayedMessages = hasScheduler(included) ? 0 : pending;
+  const backup = {
+    id: backupId(timeMs),
+    clusterId,
+    topics: archivedTopics(included),
+    delayedMessages,
+    isSelection,
+    ...state,
+  };
   await commit(archive, backup);
   await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', warn, () =>
     recordBackup(cluster, timeMs),
@@ -223,7 +272,8 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   for (const [name, effect] of Object.entries(WITHOUT_HISTORY)) {
     const read = () => readTopics(cluster, (each) => each === name, [name]);
     for (const topic of (await unlessRefused(cluster, effect, warn, read)) ?? [])
-      topics.push({ ...topic, role: 'history' });
+      if (name !== SCHEDULED_MESSAGES_TOPIC || (await mayReadScheduler(cluster)))
+        topics.push({ ...topic, role: 'history' });
   }
   return topics;
 }
@@ -255,17 +305,19 @@ async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Prom
   return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name!);
 }
 
-/**
- * Counts the delayed messages, which are not backed up. If the scheduler is unavailable, this only warns, so that the
- * backup can proceed.
- */
-async function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
-  const found = await delayedMessageCount(cluster, topics).catch((failure: Error) => {
-    warn(`delayed messages are not backed up, and could not be counted: ${failure.message}`);
+async function reportUnselected(cluster: Cluster, names: readonly string[], state: ClusterState, account: Account) {
+  const selected = new Set(names);
+  const others = new Set((await userTopicNames(cluster)).filter((name) => !selected.has(name)));
+  if (others.size > 0) account.note(`--topics does not select ${someOf(others)}`);
+  incompleteQueues(state.offsets, state.groupConfigs, (topic) => others.has(topic)).forEach(account.omit);
+}
+
+/** If the scheduler is unavailable, this only warns, so that the backup can proceed. */
+function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
+  return delayedMessageCount(cluster, topics).catch((failure: Error) => {
+    warn(`delayed messages could not be counted: ${failure.message}`);
     return 0;
   });
-  if (found > 0) warn(`this backup leaves out ${count(found, 'delayed message')}; they are backed up once delivered`);
-  return found;
 }
 
 function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdPartition[] {
@@ -277,15 +329,19 @@ function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdParti
  * that whole transaction.
  */
 async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
-  const all = topics.flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
+  // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut.
+  const all = topics
+    .toSorted((a, b) => Number(b.name === SCHEDULED_MESSAGES_TOPIC) - Number(a.name === SCHEDULED_MESSAGES_TOPIC))
+    .flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
   const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
   const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
   const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
-  // Read the end offsets of the transaction state and schema topics last, so that the backup includes the transaction
-  // states and schemas for all of the other archived records.
+  // Read these end offsets last, so that the backup includes the transaction states, deliveries and schemas for all of
+  // the other archived records.
   const last = all.filter(
-    ({ topic, definition }) => topic === TRANSACTION_STATE_TOPIC || definition.role === 'schemas',
+    ({ topic, definition }) =>
+      topic === TRANSACTION_STATE_TOPIC || topic === SCHEDULED_MESSAGES_TOPIC || definition.role === 'schemas',
   );
   for (const [name, offset] of await listOffsets(cluster, last, LATEST_TIMESTAMP)) ends.set(name, offset);
   return all.map((each) => {
@@ -326,17 +382,21 @@ async function findArchivedLogs(
       warn(`${segmentKey(job, lost)} is missing or corrupt, so ${partitionName(job)} is copied again`);
     return lost === undefined;
   };
+  const hasNewTopics = jobs.some(({ topicId }) => !previousTopics.has(topicId));
   await inParallel(jobs, PARALLEL_CHECKS, async (job) => {
     const before = previousTopics.get(job.topicId)?.partitions[job.partition];
     const isContinuation = before !== undefined && (await isCurrent(job, before, backupTimeMs(previous!.id)));
-    const resumed = checkpoint.logs[partitionKey(job)];
+    // An earlier copy of the scheduler's log lacks the messages of the topics that were not selected then.
+    const isScheduler = job.topic === SCHEDULED_MESSAGES_TOPIC;
+    const isFull = checkpoint.isFull || (isScheduler && previous?.isSelection === true && hasNewTopics);
+    const resumed = isScheduler ? undefined : checkpoint.logs[partitionKey(job)];
     // The segments of an interrupted backup may build on those of the previous backup, which may since have become too
     // old to reuse.
     const isResumed =
       resumed !== undefined &&
       (isContinuation || !resumed.isContinuation) &&
       (await isCurrent(job, resumed, checkpoint.startedMs));
-    const candidate = isResumed ? resumed : isContinuation && !checkpoint.isFull ? before : undefined;
+    const candidate = isResumed ? resumed : isContinuation && !isFull ? before : undefined;
     const log = candidate && startingAt({ ...candidate, isContinuation }, job.startOffset);
     job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
   });
@@ -348,7 +408,7 @@ async function copyLogs(
   jobs: readonly Job[],
   checkpoint: Checkpoint,
   options: BackupOptions,
-  warn: Warn,
+  { warn, omit }: Account,
 ) {
   const { clock } = cluster.ports;
   const { segmentBytes = SEGMENT_BYTES } = options;
@@ -360,6 +420,8 @@ async function copyLogs(
       .run(() => archive.writeCheckpoint({ ...checkpoint, logs }))
       .catch((failure: Error) => warn(`progress could not be saved: ${failure.message}`));
   const unreadable = new Set<Topic>();
+  const topicIds = new Set(jobs.map(({ topicId }) => topicId));
+  const redact = options.topics?.length ? (batch: BatchView) => withMessagesOf(topicIds, batch) : undefined;
   const total = jobs.reduce((sum, { endOffset, log }) => sum + endOffset - log.endOffset, 0);
   try {
     const copiedBytes = await transferEach(
@@ -374,11 +436,20 @@ async function copyLogs(
           void save();
         };
         try {
-          job.log = await copyLog(job, job.log, { cluster, archive, segmentBytes, signal, advance, onSegment });
+          const rewrite = job.topic === SCHEDULED_MESSAGES_TOPIC ? redact : undefined;
+          job.log = await copyLog(job, job.log, {
+            cluster,
+            archive,
+            segmentBytes,
+            signal,
+            advance,
+            onSegment,
+            rewrite,
+          });
         } catch (failure) {
           const error = failure instanceof KafkaError ? failure.error : undefined;
           if (error === 'TOPIC_AUTHORIZATION_FAILED' && definition.role === 'history') {
-            warn(`${WITHOUT_HISTORY[job.topic]}: this user may not read ${job.topic}`);
+            omit(`${WITHOUT_HISTORY[job.topic]}: this user may not read ${job.topic}`);
           } else if (signal.aborted || (await currentTopicIds(cluster)).has(job.topicId)) {
             throw failure;
           }

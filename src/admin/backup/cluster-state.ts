@@ -1,13 +1,13 @@
 /** Backs up and restores the cluster state other than records. A restore only adds what is missing. */
 import { type Acl, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
+import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
-import { valuesOf } from '../copy/topics.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
 import { describeUsers } from '../users.ts';
 import type { ClusterState } from './archive.ts';
@@ -50,11 +50,6 @@ export function unlessRefused<T>(cluster: Cluster, effect: string, warn: Warn, w
   });
 }
 
-async function configsOfGroup(cluster: Cluster, name: string): Promise<Record<string, string>> {
-  const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name });
-  return valuesOf(configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG));
-}
-
 export async function addGroupConfigs(
   cluster: Cluster,
   groups: ClusterState['groupConfigs'],
@@ -66,6 +61,9 @@ export async function addGroupConfigs(
       const changes = Object.entries(configs)
         .filter(([name]) => existing[name] === undefined)
         .map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
+      const kept = Object.keys(configs).filter((name) => (existing[name] ?? configs[name]) !== configs[name]);
+      if (kept.length > 0)
+        warn(`group ${group} keeps its current ${kept.join(', ')}, because a restore only adds configs`);
       if (changes.length > 0) await alterConfigs(cluster, { type: ConfigResourceType.GROUP, name: group }, changes);
     });
   }

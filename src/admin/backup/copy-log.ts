@@ -2,13 +2,16 @@
  * Copies one partition into an archive. If it is safe to do so, copying starts at the end of the already archived
  * records.
  */
+
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { BatchView } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
+import { fetchBatches } from '../copy/stored-batches.ts';
 import { type Archive, type ArchivedLog, BackupError } from './archive.ts';
-import { endOfEpoch, fetchBatches } from './cluster-log.ts';
+import { endOfEpoch } from './cluster-log.ts';
 import type { Advance } from './transfer.ts';
 
 export interface LogRange extends TopicIdPartition {
@@ -24,6 +27,8 @@ export interface CopyPorts {
   readonly advance: Advance;
   /** Called after each segment is uploaded, with the part of the log that has been archived so far. */
   readonly onSegment: (log: ArchivedLog) => void;
+  /** Changes a batch before it is archived, but not its offsets. */
+  readonly rewrite?: ((batch: BatchView) => BatchView) | undefined;
 }
 
 const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
@@ -89,8 +94,8 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     }
     const before = bytes;
     for (const batch of batches.filter(({ baseOffset }) => baseOffset < range.endOffset)) {
-      parts.push(batch.bytes());
-      bytes += batch.sizeInBytes;
+      parts.push((ports.rewrite?.(batch) ?? batch).bytes());
+      bytes += parts.at(-1)!.length;
       leaderEpoch = batch.partitionLeaderEpoch;
     }
     offset = Math.min(batches.at(-1)!.nextOffset, range.endOffset);

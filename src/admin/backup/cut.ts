@@ -67,6 +67,14 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
         'timestamps, because the source does not have that part of __transaction_state',
     );
   }
+  const all = [...scans.values()];
+  for (const { source, producers } of all.filter((each) => each.source.requestedEnd !== undefined)) {
+    const isShared = (id: number) => all.some((other) => other.source !== source && other.producers.has(id));
+    if (![...producers.keys()].some(isShared)) continue;
+    warnings.push(
+      `${partitionName(source)} is cut at an offset, so transactions that span partitions may be incomplete`,
+    );
+  }
   return { scans, warnings };
 }
 

@@ -4,11 +4,13 @@ import type { Store } from '../../common/storage/store.ts';
 import {
   Archive,
   type ArchivedSegment,
+  type Backup,
   BackupError,
   backupTimeMs,
   type Contents,
   DamagedObject,
   damage,
+  missedOffsets,
   segmentsOf,
   totalBytes,
 } from './archive.ts';
@@ -31,6 +33,8 @@ export interface ListedBackup {
   readonly topics: number | null;
   readonly groups: number | null;
   readonly bytes: number | null;
+  /** The number of offsets that were deleted since the previous backup, before this one could copy them. */
+  readonly missedOffsets: number | null;
 }
 
 export interface Verification {
@@ -56,6 +60,7 @@ export async function listBackups(store: Store): Promise<ListedBackup[]> {
     );
   }
   const listed: ListedBackup[] = [];
+  let previous: Backup | undefined;
   for (const id of contents.ids) {
     const found = await archive.readBackup(id).catch(damage);
     const backup = found instanceof DamagedObject ? null : found;
@@ -65,7 +70,9 @@ export async function listBackups(store: Store): Promise<ListedBackup[]> {
       topics: backup?.topics.filter(({ role }) => role === 'data').length ?? null,
       groups: backup && new Set(backup.offsets.map(({ group }) => group)).size,
       bytes: backup && totalBytes(segmentsOf(backup).values()),
+      missedOffsets: backup && missedOffsets(previous, backup).reduce((sum, { count }) => sum + count, 0),
     });
+    previous = backup ?? undefined;
   }
   return listed;
 }
@@ -84,7 +91,10 @@ export async function verify(
   if (!isArchive(contents)) return verifyTier(store, options);
   const { ids, damagedIndex } = contents;
   if (ids.length === 0 && damagedIndex === undefined) throw new BackupError(`${store.name} has no complete backup`);
-  const { result } = await verifyBackups(archive, backupId === undefined ? ids : [backupId], options);
+  const previousId = backupId === undefined ? undefined : ids[ids.indexOf(backupId) - 1];
+  const before = previousId === undefined ? undefined : await archive.readBackup(previousId).catch(damage);
+  const previous = before instanceof DamagedObject ? undefined : before;
+  const { result } = await verifyBackups(archive, backupId === undefined ? ids : [backupId], options, previous);
   return damagedIndex === undefined ? result : { ...result, damaged: [report(damagedIndex), ...result.damaged] };
 }
 
@@ -92,17 +102,22 @@ function report({ key, fault }: DamagedObject, backups: readonly string[] = []):
   return { key, fault, backups };
 }
 
-async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions) {
+/** @param previous the backup before the first of `ids` */
+async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions, previous?: Backup) {
   const damaged: Verification['damaged'][number][] = [];
   const segments = new Map<string, ArchivedSegment & { backups: string[] }>();
   const topicIds = new Set<string>();
+  const warnings: string[] = [];
   for (const id of ids) {
     options.signal.throwIfAborted();
     const backup = await archive.readBackup(id).catch(damage);
     if (backup instanceof DamagedObject) {
       damaged.push(report(backup, [id]));
+      previous = undefined;
       continue;
     }
+    for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
+    previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
     for (const [key, segment] of segmentsOf(backup)) {
       getOrInsert(segments, key, () => ({ ...segment, backups: [] })).backups.push(id);
@@ -119,7 +134,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
       advance(segment.sizeBytes);
     },
   );
-  const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings: [] };
+  const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings };
   return { result, segments, topicIds };
 }
 

@@ -1,7 +1,10 @@
 /** Locates the restore's point in time within one partition, and then selects the batches that precede it. */
+
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
+import { type Delivery, isAtOrBefore } from '../copy/pending-messages.ts';
 import type { SourcePartition } from './restore-source.ts';
 
 /** The end of a transaction in one partition. */
@@ -40,6 +43,14 @@ export class PartitionScan {
   readonly producers = new Map<number, ProducerScan>();
   /** The largest timestamp of the first batch. */
   firstTimestampMs: number | undefined;
+  /**
+   * The records that are left out although they are not later than the point in time, because they follow one that is.
+   * `endOffset` is the offset after the last of them.
+   */
+  readonly cutOff = { count: 0, endOffset: 0 };
+  /** The base sequence of the last non-transactional batch of each producer: restored, and not or not yet restored. */
+  readonly #sequences = new Map<IntegerKey, number>();
+  readonly #laterSequences = new Map<IntegerKey, number>();
   readonly #timeMs: (producerId?: number) => number;
   /** Non-transactional records are restored only if their offset is below this one. */
   #plainEnd = 0;
@@ -62,8 +73,12 @@ export class PartitionScan {
     if (isEmpty(batch)) return;
     this.firstTimestampMs ??= batch.maxTimestamp;
     this.#lastBatchMs = batch.maxTimestamp;
+    const { requestedEnd } = this.source;
     if (!batch.isTransactional) {
-      this.#addPlain(batch);
+      if (requestedEnd === undefined) this.#addPlain(batch);
+      else if (batch.baseOffset < requestedEnd) this.#plainEnd = Math.min(batch.nextOffset, requestedEnd);
+      const sequences = batch.baseOffset < this.#plainEnd ? this.#sequences : this.#laterSequences;
+      if (batch.producerId >= 0) sequences.set(integerKey(batch.producerId), batch.baseSequence);
       return;
     }
     const { producerId, producerEpoch: epoch, maxTimestamp: timestampMs, baseOffset: offset } = batch;
@@ -75,6 +90,10 @@ export class PartitionScan {
     const marker = { offset, timestampMs, epoch, data: producer.open };
     producer.open = undefined;
     this.#lastMarkerMs = timestampMs;
+    if (requestedEnd !== undefined) {
+      if (offset < Math.min(requestedEnd, this.source.cutOffset)) producer.keptThrough = offset;
+      return;
+    }
     const isEarlier = offset < this.source.earlierOffset;
     if (isEarlier || (offset < this.source.cutOffset && timestampMs <= this.#timeMs(producerId))) {
       Object.assign(producer, { before: marker, after: [], keptThrough: offset });
@@ -83,22 +102,33 @@ export class PartitionScan {
     }
     // The broker's timestamps take precedence over those set by producers.
     this.#isPast = !isEarlier && timestampMs > this.#timeMs();
-    if (!this.#isPast) this.#plainEnd = this.#lastPlainEnd;
+    if (this.#isPast) return;
+    this.#plainEnd = this.#lastPlainEnd;
+    this.cutOff.count = 0;
+    for (const [id, sequence] of this.#laterSequences) this.#sequences.set(id, sequence);
+    this.#laterSequences.clear();
+  }
+
+  /** Whether the restore includes a non-transactional batch of an idempotent producer. */
+  hasBatch({ producerId, baseSequence }: Delivery): boolean {
+    return isAtOrBefore(baseSequence, this.#sequences.get(integerKey(producerId)));
   }
 
   #addPlain(batch: BatchView): void {
     this.#lastPlainEnd = batch.nextOffset;
-    if (this.#isPast) return;
     const timeMs = this.#timeMs();
-    if (batch.baseOffset < this.source.earlierOffset || batch.maxTimestamp <= timeMs) {
+    if (!this.#isPast && (batch.baseOffset < this.source.earlierOffset || batch.maxTimestamp <= timeMs)) {
       this.#plainEnd = batch.nextOffset;
       return;
     }
-    this.#isPast = true;
-    for (const { offset, timestamp } of batch.magic < 2 ? [] : records(batch)) {
-      if (timestamp > timeMs) return;
-      this.#plainEnd = offset + 1;
+    // Do not decompress every later batch. One whose first record is late is unlikely to have earlier ones.
+    const mayHaveEarlier = !this.#isPast || Math.min(batch.baseTimestamp, batch.maxTimestamp) <= timeMs;
+    for (const { offset, timestamp } of batch.magic < 2 || !mayHaveEarlier ? [] : records(batch)) {
+      if (timestamp > timeMs) this.#isPast = true;
+      else if (!this.#isPast) this.#plainEnd = offset + 1;
+      else Object.assign(this.cutOff, { count: this.cutOff.count + 1, endOffset: offset + 1 });
     }
+    this.#isPast = true;
   }
 
   /**
@@ -109,9 +139,16 @@ export class PartitionScan {
     return (this.#lastMarkerMs ?? this.#lastBatchMs) - 1;
   }
 
+  /** The offset after the last restored non-transactional record. */
+  get plainEnd(): number {
+    return Math.max(this.source.startOffset, this.#plainEnd);
+  }
+
   /** The offset after the last restored record. */
   get endOffset(): number {
-    let end = Math.max(this.source.startOffset, this.#plainEnd);
+    const { endOffset, requestedEnd } = this.source;
+    if (requestedEnd !== undefined) return Math.min(requestedEnd, endOffset);
+    let end = this.plainEnd;
     for (const { keptThrough } of this.producers.values()) end = Math.max(end, keptThrough + 1);
     return end;
   }

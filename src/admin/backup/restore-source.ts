@@ -1,6 +1,8 @@
 /** Defines the data that a restore reads, and assembles it from the backups in an archive. */
+
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { deletedBefore } from '../copy/account.ts';
 import { count } from '../health/finding.ts';
 import {
   type Archive,
@@ -32,6 +34,8 @@ export interface SourcePartition
     Pick<ArchivedPartition, 'startOffset' | 'cutOffset' | 'endOffset'> {
   /** Records below this offset were written before the restore's point in time, regardless of their timestamps. */
   readonly earlierOffset: number;
+  /** If set, the restore ends before this offset, regardless of its point in time. */
+  readonly requestedEnd?: number | undefined;
   /** The partition's segments, sorted by offset. Their offset ranges may overlap. */
   readonly segments: readonly SourceSegment[];
 }
@@ -118,11 +122,9 @@ export async function backupSource(
   if (atMs !== undefined && atMs > backupTimeMs(id)) {
     warnings.push(`backup ${id} was taken before the requested time, and has no later records`);
   }
-  const { delayedMessages = 0, id: stateId } = earlier ?? backup;
+  const { delayedMessages = 0 } = backup;
   if (delayedMessages > 0) {
-    warnings.push(
-      `backup ${stateId} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`,
-    );
+    warnings.push(`backup ${id} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
   }
   const topics = mergeTopics(archive, backup, previous, isAfter(id));
   return {
@@ -185,7 +187,7 @@ function mergeTopics(
           segments: [...segments, ...added],
         };
       }
-      const lost = `offsets ${old.endOffset} to ${log.startOffset - 1} of ${partitionName(own)} were deleted before they were backed up`;
+      const lost = deletedBefore('backed up', partitionName(own), old.endOffset, log.startOffset);
       const isEmpty = segments.length === 0;
       warnings.push(
         isEmpty

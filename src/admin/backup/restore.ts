@@ -3,6 +3,7 @@
  * topics at their original offsets, and then promotes the mirror topics to regular topics (ADR 0095). The mirror topics
  * also record the progress, so running an interrupted restore again resumes it.
  */
+
 import { createHash } from 'node:crypto';
 import type { Acl } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -14,17 +15,29 @@ import { listGroups } from '../../client/groups/groups.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import {
   GROUP_METADATA_TOPIC,
+  SCHEDULED_MESSAGES_TOPIC,
   SCHEMAS_TOPIC,
   SystemTopics,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
+import { Account, type AccountResult, someOf } from '../copy/account.ts';
 import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
-import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
+import { incompleteQueues } from '../copy/group-configs.ts';
+import {
+  clampedTo,
+  type GroupOffset,
+  groupsInUse,
+  type SkippedGroup,
+  writeGroupOffsets,
+} from '../copy/group-offsets.ts';
+import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import { count } from '../health/finding.ts';
 import {
+  adaptConfigs,
+  CLUSTER_SPECIFIC_NOTE,
   checkMirrorSupport,
   createMirrorTopic,
   isPortableConfig,
@@ -36,6 +49,7 @@ import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
 import { aclsToRestore, addGroupConfigs, addQuotas, confinedAcls, missingUsers, type Warn } from './cluster-state.ts';
 import { type Cut, findCut } from './cut.ts';
+import { findDelayedMessages } from './delayed-messages.ts';
 import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
 import { isArchive } from './maintenance.ts';
 import type { PartitionScan } from './partition-scan.ts';
@@ -64,16 +78,20 @@ export interface RestoreOptions extends TransferOptions {
   readonly allAcls?: boolean | undefined;
   /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
-  /** If false, the archived group and transaction coordinator logs are not read, for example because they are damaged. */
+  /** If false, the archived logs of the coordinators and the scheduler are not read, for example if they are damaged. */
   readonly history?: boolean | undefined;
   /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
   readonly partialTransactions?: boolean | undefined;
   /** The partition counts by topic, which a tiered storage bucket does not record. */
   readonly partitionCounts?: ReadonlyMap<string, number>;
+  /** The offset before which a partition ends, regardless of `atMs`. The key is its original `topic-partition`. */
+  readonly endOffsets?: ReadonlyMap<string, number>;
+  /** Restores the topics even if groups are in use, so that their offsets cannot be restored. */
+  readonly skipActiveGroups?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
-export interface RestoreResult {
+export interface RestoreResult extends AccountResult {
   /** The ID of the restored backup, or null if the source was a tiered storage bucket. */
   readonly backupId: string | null;
   readonly topics: readonly {
@@ -86,7 +104,8 @@ export interface RestoreResult {
   /** The ACLs that the restore creates unless they exist. */
   readonly aclRules: readonly Acl[];
   readonly schemaRecords: number;
-  readonly warnings: readonly string[];
+  /** The number of pending delayed messages and retries. */
+  readonly delayedMessages: number;
 }
 
 interface Target {
@@ -95,6 +114,7 @@ interface Target {
 }
 
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
   const archive = new Archive(store);
@@ -107,9 +127,10 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const source = await (isBackup
     ? backupSource(archive, contents, options)
     : tierSource(store, signal, partitionCounts));
-  const warnings = [...source.warnings];
-  const warn: Warn = (warning) => void warnings.push(warning);
-  const targets = selectTargets(source, options, warn);
+  const account = new Account();
+  const { omit } = account;
+  source.warnings.forEach(omit);
+  const targets = selectTargets(source, options, account);
   await checkMirrorSupport(cluster);
   const { unfinished, isPromoting } = await findUnfinished(cluster, targets);
   const missing: NewMirrorTopic[] = [];
@@ -118,7 +139,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     missing.push({ ...topic, configs: withSourceDefaults(topic.configs, effective) });
   }
 
-  const plan = await planRestore(cluster, source, targets, options, warn);
+  const plan = await planRestore(cluster, source, targets, options, account);
   const { cut, offsets, acls, schemas, schemasTopic } = plan;
   const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
@@ -130,6 +151,14 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     })),
   }));
   const groups = new Set(offsets.map(({ group }) => group));
+  const skipGroups = (skipped: readonly SkippedGroup[]): void => {
+    if (options.skipActiveGroups !== true) checkGroups(skipped, offsets, targets);
+    for (const { group, reason } of skipped) {
+      groups.delete(group);
+      omit(`the offsets of group ${group} are not restored, because ${reason}; see samsa group reset`);
+    }
+  };
+  if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
   const schemaRecords = await addSchemas(cluster, schemas, schemasTopic, { validateOnly: options.dryRun === true });
   if (options.dryRun !== true) {
     signal.throwIfAborted();
@@ -138,16 +167,17 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       await addAcls(cluster, acls);
       for (const topic of missing) await createMirrorTopic(cluster, topic);
       await copyRecords(cluster, targets, cut, plan.endOf, options);
-      await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], warn);
+      await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], omit);
       const groupConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
-      await addGroupConfigs(cluster, groupConfigs, warn);
-      for (const { group, reason } of await writeGroupOffsets(cluster, offsets)) {
-        groups.delete(group);
-        warn(`the offsets of group ${group} were not restored, because ${reason}; see samsa group reset`);
-      }
+      await addGroupConfigs(cluster, groupConfigs, omit);
+      await plan.delayed.copyTo(cluster);
+      const positions = offsets.filter(({ group }) => groups.has(group));
+      skipGroups(await writeGroupOffsets(cluster, positions));
     }
     await promoteTopics(cluster, isPromoting ? [...unfinished] : topics.map(({ topic }) => topic));
   }
+  if (!plan.isWhole) account.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
+  account.note(NEVER_RESTORED);
   return {
     backupId: source.backupId,
     topics,
@@ -155,11 +185,28 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     acls: acls.length,
     aclRules: acls,
     schemaRecords,
-    warnings,
+    delayedMessages: plan.delayed.count,
+    ...account.result,
   };
 }
 
-function selectTargets(source: RestoreSource, options: RestoreOptions, warn: Warn): Target[] {
+/**
+ * Throws if a group in use has offsets in a topic that keeps its name. Its members would find the topic without their
+ * position, and process its records again or skip them.
+ */
+function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOffset[], targets: readonly Target[]) {
+  const kept = new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
+  for (const { group, reason } of skipped) {
+    const topic = offsets.find((each) => each.group === group && kept.has(each.topic))?.topic;
+    if (topic === undefined) continue;
+    throw new BackupError(
+      `the offsets of group ${group} in ${topic} cannot be restored, because ${reason}, so it would repeat or skip records. ` +
+        'Stop its consumers and run the restore again, or add --skip-active-groups',
+    );
+  }
+}
+
+function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, omit, note }: Account): Target[] {
   const {
     topics: patterns = [],
     renames = new Map<string, string>(),
@@ -191,12 +238,16 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
   for (const key of configs.keys()) {
     if (!isPortableConfig(key)) throw new BackupError(`a restore cannot set ${key}; use samsa topic alter afterwards`);
   }
-  const selected = [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const sorted = [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const selected = withRequestedEnds(sorted, options.endOffsets ?? new Map());
+  const others = new Set(data.map(({ name }) => name).filter((name) => !byName.has(name)));
+  if (others.size > 0) note(`--topics does not select ${someOf(others)}`);
   // This digest identifies the records being restored. An unfinished topic can be resumed only by a restore of the same
   // records.
   const ranges = selected.map(({ topicId, partitions }) => [topicId, partitions.map(({ endOffset }) => endOffset)]);
   const digest = createHash('sha256').update(JSON.stringify([ranges, options.partialTransactions === true]));
   if (options.history === false) digest.update('no history');
+  for (const entry of [...(options.endOffsets ?? [])].sort()) digest.update(entry.join('='));
   const origin = source.backupId === null ? 'tiered storage' : `backup ${source.backupId}`;
   const time = atMs === undefined ? '' : ` at ${new Date(atMs).toISOString()}`;
   const identity = `${origin}${time} (${digest.digest('hex').slice(0, 16)})`;
@@ -216,9 +267,26 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
     names.add(topic.name);
     for (const damaged of from.damaged) throw damaged;
-    from.warnings.forEach(warn);
+    from.warnings.forEach(omit);
+    adaptConfigs(topic.name, topic.configs).changes.forEach(omit);
   }
   return targets;
+}
+
+function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyMap<string, number>): SourceTopic[] {
+  const byName = new Map(topics.flatMap(({ partitions }) => partitions).map((each) => [partitionName(each), each]));
+  for (const [name, offset] of endOffsets) {
+    const found = byName.get(name);
+    if (found === undefined) throw new BackupError(`--end-offset names ${name}, which is not a restored partition`);
+    if (offset >= found.startOffset && offset <= found.endOffset) continue;
+    throw new BackupError(
+      `--end-offset for ${name} must be from ${found.startOffset} to ${found.endOffset}, not ${offset}`,
+    );
+  }
+  return topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((each) => ({ ...each, requestedEnd: endOffsets.get(partitionName(each)) })),
+  }));
 }
 
 /** Returns the topics left by an interrupted run of this restore. Rejects if any other target topic already exists. */
@@ -252,8 +320,9 @@ async function planRestore(
   source: RestoreSource,
   targets: readonly Target[],
   options: RestoreOptions,
-  warn: Warn,
+  account: Account,
 ) {
+  const { warn, omit } = account;
   const { atMs, topics: patterns = [] } = options;
   const isWhole = patterns.length === 0;
   const histories = options.history === false ? [] : source.topics.filter(({ role }) => role === 'history');
@@ -266,21 +335,37 @@ async function planRestore(
   // If the original schema registry still exists, it is newer than the backup, and schemas that were deleted since then
   // must stay deleted.
   const registry = options.schemasTopic === null ? undefined : source.topics.findLast(({ role }) => role === 'schemas');
-  const skipsSchemas =
-    registry === undefined || (topicIds.has(registry.topicId) && (await readSchemas(cluster, schemasTopic)).length > 0);
+  const localSchemas = registry === undefined ? [] : await readSchemas(cluster, schemasTopic);
+  const skipsSchemas = registry === undefined || (topicIds.has(registry.topicId) && localSchemas.length > 0);
+  if (skipsSchemas && source.topics.some(({ role }) => role === 'schemas')) {
+    const reason = registry === undefined ? 'of --no-schemas' : 'the original registry still exists';
+    account.note(`schemas are not restored, because ${reason}`);
+  }
   const schemaLog = skipsSchemas ? [] : registry.partitions;
+  const schedulerLog = historyOf(SCHEDULED_MESSAGES_TOPIC);
+  if (options.history === false && source.topics.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC)) {
+    omit('delayed messages are not restored, because of --no-history');
+  }
   const groupLog = historyOf(GROUP_METADATA_TOPIC);
   const hasUnevenEnds = source.backupId === null && options.partialTransactions !== true;
-  const cut = await findCut([...targets.flatMap((target) => target.source.partitions), ...groupLog, ...schemaLog], {
+  const dataLogs = targets.flatMap((target) => target.source.partitions);
+  const cut = await findCut([...dataLogs, ...groupLog, ...schemaLog, ...schedulerLog], {
     ...options,
     transactionLog: historyOf(TRANSACTION_STATE_TOPIC),
     hasUnevenEnds,
   });
   if (hasUnevenEnds) checkPartitionCounts(cut, options);
-  cut.warnings.forEach(warn);
+  cut.warnings.forEach(omit);
   const scanOf = (partition: SourcePartition): PartitionScan => cut.scans.get(partition)!;
   const endOf = (partition: SourcePartition): number =>
-    atMs === undefined ? partition.endOffset : scanOf(partition).endOffset;
+    atMs === undefined && partition.requestedEnd === undefined ? partition.endOffset : scanOf(partition).endOffset;
+  for (const { source: partition, cutOff, plainEnd } of dataLogs.map(scanOf).filter((scan) => scan.cutOff.count > 0)) {
+    const name = partitionName(partition);
+    omit(
+      `${name} is cut off at offset ${plainEnd}, which has a later timestamp, although ${cutOff.count} of the records ` +
+        `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
+    );
+  }
   for (const { source: from, topic } of targets) {
     if (hasExpiredRecords(topic, from.partitions.map(scanOf), cluster.ports.clock.now())) {
       warn(
@@ -290,15 +375,17 @@ async function planRestore(
   }
 
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
-  const ends = new Map(
-    targets.flatMap((target) => target.source.partitions).map((each) => [partitionName(each), endOf(each)]),
-  );
+  const ends = new Map(dataLogs.map((each) => [partitionName(each), endOf(each)]));
   const history = await offsetHistory(groupLog.map(scanOf), options);
   const offsets = offsetsAtCut(source, history, (each) => ends.has(partitionName(each)), warn).map((each) => ({
-    ...each,
+    ...clampedTo(ends.get(partitionName(each))!, each),
     topic: names.get(each.topic)!,
-    offset: Math.min(each.offset, ends.get(partitionName(each))!),
   }));
+  const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
+  const delayed = await findDelayedMessages(schedulerLog, newNames, cut, options, account);
+  const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
+  const isLeftOut = (topic: string) => !present.has(topic) && source.topics.some(({ name }) => name === topic);
+  incompleteQueues(offsets, source.state.groupConfigs, isLeftOut).forEach(omit);
 
   const existingAcls = await readAcls(cluster);
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
@@ -315,18 +402,25 @@ async function planRestore(
   const kept = new Set(acls.map(aclKey));
   const withheld = archivedAcls.filter((acl) => !kept.has(aclKey(acl))).length;
   if (existingAcls !== null && withheld > 0) {
-    warn(
+    omit(
       `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will apply to those at most. ` +
         'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
     );
   }
   if (existingAcls === null && archivedAcls.length > 0) {
-    warn('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
+    omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
   const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
-  if (users.length > 0) warn(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
-  const schemas = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
-  return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic };
+  if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
+  const archived = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
+  const selectsTopic = isWhole ? undefined : (topic: string) => names.has(topic);
+  const { records: schemas, notCopied } = selectSchemas(archived, localSchemas, {
+    selectsTopic,
+    isCopy: () => false,
+    copiesMode: true,
+  });
+  notCopied.forEach(account.note);
+  return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic, delayed };
 }
 
 /** A partition without uploaded segments leaves no trace in the bucket, but a transaction may have written to it. */

@@ -102,4 +102,5 @@ export const BACKUP_SHAPE = object({
   quotas: list(object({ owner: map(optional(text)), values: map(when(Number.isFinite)) })),
   users: list(text),
   delayedMessages: optional(count),
+  isSelection: optional(flag),
 });

@@ -1,10 +1,13 @@
 /** Reads the committed offsets of all groups from one cluster, and writes them to another cluster. */
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { groupByTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { commitOffsets, committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { alterShareOffsets, shareOffsets } from '../../client/share/share-offsets.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
+import { deliveriesOf } from '../../client/share/queue-state.ts';
+import { alterShareOffsets, type RecordStates, shareOffsets } from '../../client/share/share-offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 
 export interface GroupOffset extends TopicPartition {
@@ -13,6 +16,8 @@ export interface GroupOffset extends TopicPartition {
   readonly offset: number;
   readonly metadata: string;
   readonly isShareGroup: boolean;
+  /** For a share group, the finished and failed records above `offset`. Absent if there are none, or with Apache Kafka. */
+  readonly states?: readonly RecordStates[];
 }
 
 export interface SkippedGroup {
@@ -21,6 +26,8 @@ export interface SkippedGroup {
 }
 
 const PARALLEL_GROUPS = 8;
+const OTHER_TYPE = 'a group of another type has this ID';
+const HAS_MEMBERS = 'it has active members';
 
 /** The errors that indicate that a group has active members or is of a different type. */
 const IN_USE: ReadonlySet<string> = new Set([
@@ -44,11 +51,13 @@ export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<str
     const isShareGroup = type === 'share';
     try {
       const offsets = isShareGroup
-        ? (await shareOffsets(cluster, group)).map((each) => ({ ...each, metadata: '' }))
+        ? await queuePositions(cluster, group, topics)
         : (await committedOffsets(cluster, group, null, { isStable: false })).values();
-      for (const { topic, partition, offset, metadata } of offsets) {
+      for (const each of offsets) {
+        const { topic, partition, offset, metadata } = each;
+        const states = 'states' in each && each.states.length > 0 ? { states: each.states } : {};
         if (offset !== null && topics.has(topic)) {
-          found.push({ group, topic, partition, offset, metadata, isShareGroup });
+          found.push({ group, topic, partition, offset, metadata, isShareGroup, ...states });
         }
       }
     } catch (failure) {
@@ -57,6 +66,45 @@ export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<str
     }
   });
   return found;
+}
+
+/**
+ * Reads the positions of a share group from the partition leaders. The coordinator's start offset trails them by one
+ * acknowledgement, which never comes if the queue is idle.
+ */
+async function queuePositions(cluster: Cluster, group: string, topics: ReadonlySet<string>) {
+  const read = async () =>
+    (await shareOffsets(cluster, group)).filter(({ topic, offset }) => offset !== null && topics.has(topic));
+  const partitions = await read();
+  const led = await deliveriesOf(cluster, group, partitions, { asksStates: true });
+  // Apache Kafka's leaders do not report positions. But if a partition has no lag, then everything below an end offset
+  // that was read earlier is finished.
+  const drained = partitions.filter((each) => each.lag === 0 && !led.has(partitionName(each)));
+  const ends = drained.length === 0 ? undefined : (await listOffsetsOnce(cluster, drained, LATEST_TIMESTAMP)).found;
+  return (ends === undefined ? partitions : await read()).map(({ topic, partition, offset: stored, lag }) => {
+    const name = partitionName({ topic, partition });
+    const leader = led.get(name);
+    const offset = Math.max(stored!, leader?.startOffset ?? 0, (lag === 0 && ends?.get(name)) || 0);
+    return { topic, partition, offset, metadata: '', states: leader?.startOffset === offset ? leader.states : [] };
+  });
+}
+
+/** Limits a position to the records that were copied. */
+export function clampedTo(endOffset: number, { states = [], ...position }: GroupOffset): GroupOffset {
+  const kept = states
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((state) => ({ ...state, lastOffset: Math.min(state.lastOffset, endOffset - 1) }));
+  return { ...position, offset: Math.min(position.offset, endOffset), ...(kept.length > 0 && { states: kept }) };
+}
+
+/** Returns the groups that `writeGroupOffsets` would leave alone at present. */
+export async function groupsInUse(cluster: Cluster, offsets: readonly GroupOffset[]): Promise<SkippedGroup[]> {
+  const isShareGroup = new Map(offsets.map((each) => [each.group, each.isShareGroup]));
+  return (isShareGroup.size === 0 ? [] : await listGroups(cluster)).flatMap(({ groupId: group, type, state }) => {
+    if (!isShareGroup.has(group)) return [];
+    if (isShareGroup.get(group) !== (type === 'share')) return [{ group, reason: OTHER_TYPE }];
+    return state === 'Empty' || state === 'Dead' ? [] : [{ group, reason: HAS_MEMBERS }];
+  });
 }
 
 /** Sets the offsets, creating groups if necessary. Returns the groups that were left alone because they are in use. */
@@ -69,7 +117,7 @@ export async function writeGroupOffsets(cluster: Cluster, offsets: readonly Grou
     } catch (failure) {
       if (!(failure instanceof KafkaError && IN_USE.has(failure.error))) throw failure;
       const isOtherType = failure.error === 'GROUP_ID_NOT_FOUND';
-      skipped.push({ group, reason: isOtherType ? 'a group of another type has this ID' : 'it has active members' });
+      skipped.push({ group, reason: isOtherType ? OTHER_TYPE : HAS_MEMBERS });
     }
   });
   return skipped;

@@ -42,6 +42,15 @@ export function topicMatcher(patterns: readonly string[]): (name: string) => boo
   return (name) => matchers.length === 0 || matchers.some((matches) => matches(name));
 }
 
+/** The names of all topics that the user is authorized to describe, except for system topics. */
+export async function userTopicNames(cluster: Cluster): Promise<string[]> {
+  const system = new SystemTopics(SCHEMAS_TOPIC);
+  const { topics } = await cluster.retrying(() => cluster.metadata(null));
+  return topics
+    .flatMap(({ name, isInternal }) => (name === null || isInternal || system.has(name) ? [] : [name]))
+    .sort();
+}
+
 /**
  * Returns the matching topics that the user is authorized to describe, sorted by name. Rejects if the user is not
  * authorized to describe their configs.

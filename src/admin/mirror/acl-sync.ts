@@ -1,12 +1,14 @@
 /**
  * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
  */
+
 import { type Acl, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { deleteAcls } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import type { MirrorDefinition } from './definition.ts';
+import type { Ledger } from './ledger.ts';
 
 /**
  * The resource types whose ACLs are copied. ACLs for the cluster, for users and for delegation tokens are never copied,
@@ -20,16 +22,18 @@ export class AclSync {
   readonly #scope: MirrorDefinition['acls'];
   /** The source cluster's ACLs as of the last call to `read()`. Null if there are no ACLs to copy. */
   #sourceAcls: readonly Acl[] | null = null;
-  /** The copied ACLs that still existed in the source cluster when `copy` was last called, keyed by resource type. */
-  readonly #copies = new Map<number, readonly Acl[]>();
+  readonly #ledger: Ledger;
+  /** The destination's ACLs as of the last call to `read()`. */
+  #localAcls: readonly Acl[] = [];
 
-  constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls']) {
+  constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls'], ledger: Ledger) {
     this.#source = source;
     this.#destination = destination;
     this.#scope = scope;
+    this.#ledger = ledger;
   }
 
-  /** Reads the source cluster's ACLs. Adds a message to `notes` if some or all of them will not be copied. */
+  /** Reads the ACLs of both clusters. Adds a message to `notes` if some or all of them will not be copied. */
   async read(notes: string[]): Promise<void> {
     this.#sourceAcls = null;
     if (this.#scope === 'none') return;
@@ -39,8 +43,10 @@ export class AclSync {
       return null;
     });
     const acls = all?.filter(({ resourceType }) => CLIENT_TYPES.includes(resourceType)) ?? null;
+    const local = acls === null ? null : await readAcls(this.#destination, { isPermissionRequired: true });
+    this.#localAcls = local ?? [];
     if (acls !== null && acls.length > 0) {
-      if ((await readAcls(this.#destination, { isPermissionRequired: true })) === null) {
+      if (local === null) {
         notes.push('the ACLs of the source are not copied, because this cluster has no authorizer');
         return;
       }
@@ -57,20 +63,32 @@ export class AclSync {
   /**
    * Applies the source's ACLs on one resource type, and deletes the copies of those that the source has revoked.
    * @param mirrored the resources of this type that belong to the mirror
+   * @returns the number of the source's ACLs that are now in effect
    */
-  async copy(resourceType: number, mirrored: readonly string[]): Promise<void> {
+  async copy(resourceType: number, mirrored: readonly string[]): Promise<number> {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
-    if (acls === undefined) return;
-    const previous = this.#copies.get(resourceType) ?? [];
+    if (acls === undefined) return 0;
+    const local = this.#localAcls.filter((acl) => acl.resourceType === resourceType);
+    const previous = local.filter((acl) => this.#ledger.has(aclKey(acl)));
     // Include previously mirrored resources, so that a group keeps its ACLs after its offsets have expired in the
     // source.
-    const names = new Set([...mirrored, ...previous.map(({ resourceName }) => resourceName)]);
+    const names = new Set([
+      ...mirrored,
+      ...previous.filter((acl) => !isPattern(acl)).map(({ resourceName }) => resourceName),
+    ]);
     const copies = this.#scope === 'all' ? acls : acls.flatMap((acl) => narrow(acl, names));
     const kept = new Set(copies.map(aclKey));
     const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
-    await addAcls(this.#destination, copies);
+    // An ACL that this cluster had before is its own, and stays if the source revokes it.
+    const existing = new Set(local.map(aclKey));
+    await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
+    await addAcls(
+      this.#destination,
+      copies.filter((acl) => !existing.has(aclKey(acl))),
+    );
     if (revoked.length > 0) await deleteAcls(this.#destination, revoked.map(filterFor));
-    this.#copies.set(resourceType, copies);
+    await this.#ledger.remove(revoked.map(aclKey));
+    return kept.size;
   }
 }
 

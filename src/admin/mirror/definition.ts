@@ -2,12 +2,14 @@
  * A mirror's definition specifies what the mirror copies and from which cluster. It is stored in the cluster-wide
  * broker configs (ADR 0094).
  */
+
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { MIRROR_CLIENT_ID, MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
 import { topicMatcher } from '../copy/topics.ts';
+import { CLUSTER_SPECIFIC_NOTE } from './mirror-topics.ts';
 
 export interface MirrorDefinition {
   /** The client properties for the source, including `bootstrap.servers` and any credentials. */
@@ -50,6 +52,17 @@ export function parseDefinition(text: string): MirrorDefinition {
   } catch {
     throw new ClientConfigError('the stored definition is malformed; stop the mirror and start it again');
   }
+}
+
+/** Describes what a mirror leaves out by design, or because its definition says so. */
+export function neverMirrored(definition?: MirrorDefinition): string[] {
+  const { topics = [], excludedTopics = [], acls, schemasTopic } = definition ?? {};
+  return [
+    ...(topics.length + excludedTopics.length > 0 ? ['topics that --topics and --exclude-topics do not select'] : []),
+    ...(acls === 'none' ? ['ACLs, because of --no-acls'] : []),
+    ...(schemasTopic === null ? ['schemas, because of --no-schemas'] : []),
+    `${CLUSTER_SPECIFIC_NOTE}; users, quotas, cluster ACLs and anything that ACLs hide from the mirror are never copied`,
+  ];
 }
 
 export function selectsTopic({ topics, excludedTopics }: MirrorDefinition): (name: string) => boolean {

@@ -1,17 +1,40 @@
 /**
- * Counts the source cluster's pending delayed messages and warns about them. A delayed message is not written to its
- * topic until it is due, so a mirror cannot copy it before then (ADR 0103).
+ * Copies a source's pending delayed messages at promotion (ADR 0130). They are not in their topics until they are due,
+ * so the mirror's fetchers never see them.
  */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { mirroredProducerId } from '../../../protocol/mirror.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest } from '../../../protocol/schema/02-list-offsets.ts';
+import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-producers.ts';
+import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { FETCH_VERSION } from '../../client/fetch.ts';
+import { listOffsets } from '../../client/offsets.ts';
 import { scheduledCount } from '../../client/scheduling.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import {
+  type CopyOfTarget,
+  copyPending,
+  findPending,
+  isAtOrBefore,
+  type SchedulerLog,
+} from '../copy/pending-messages.ts';
+import { fetchBatches, toLeader } from '../copy/stored-batches.ts';
 import { count } from '../health/finding.ts';
+import type { MirrorTopic } from './mirror-topics.ts';
 
 /**
  * The first ListOffsets version for which brokers reject an unknown special timestamp. Before Kafka 3.9, they treat it
  * as an ordinary timestamp and return an offset.
  */
 const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
+/** Samsa creates 6. The limit keeps the cut small enough for a config value. */
+const MAX_SCHEDULER_PARTITIONS = 256;
+
+export const SCHEDULER_PERMISSIONS = `that needs Read and DescribeConfigs on ${SCHEDULED_MESSAGES_TOPIC}, and ClusterAction on the cluster`;
 
 /**
  * Counts the pending delayed messages for these topics. Unlike `scheduledCount`, it is safe to call on a cluster that
@@ -19,7 +42,23 @@ const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
  */
 export async function delayedMessageCount(source: Cluster, topics: readonly string[]): Promise<number> {
   const version = (await source.any()).versionOf(listOffsetsRequest) ?? 0;
-  return version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : scheduledCount(source, topics);
+  if (version < FIRST_STRICT_LIST_OFFSETS_VERSION) return 0;
+  // Other implementations of the protocol may not reject the special timestamp in the way that Kafka does.
+  const [scheduler] = (await source.retrying(() => source.metadata([SCHEDULED_MESSAGES_TOPIC]))).topics;
+  return scheduler?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ? 0 : scheduledCount(source, topics);
+}
+
+/** Whether __scheduled_messages exists, and the user may read it. */
+export async function mayReadScheduler(cluster: Cluster): Promise<boolean> {
+  const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition: 0 };
+  const { topics } = await cluster.retrying(() => cluster.metadata([place.topic]));
+  if (topics[0]?.errorCode !== ErrorCode.NONE) return false;
+  return toLeader(cluster, place, async (leader) => {
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }];
+    const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics: [{ topic: place.topic, partitions }] };
+    const { responses } = await cluster.toLeader(leader, [place], FETCH, body, { maxVersion: FETCH_VERSION });
+    return responses[0]?.partitions[0]?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  });
 }
 
 /** Returns a warning if the source cluster has, or might have, undelivered delayed messages for these topics. */
@@ -27,10 +66,75 @@ export async function delayedMessageWarnings(source: Cluster, topics: readonly s
   try {
     const waiting = await delayedMessageCount(source, topics);
     if (waiting === 0) return [];
-    return [
-      `the source has ${count(waiting, 'delayed message')} waiting; a delayed message is copied only if it is delivered before the promotion`,
-    ];
+    const outcome = (await mayReadScheduler(source))
+      ? 'a promotion copies them, unless it is forced'
+      : `a promotion cannot copy them, because ${SCHEDULER_PERMISSIONS}`;
+    return [`the source has ${count(waiting, 'delayed message')} waiting; ${outcome}`];
   } catch (failure) {
-    return [`the source may have delayed messages, which are copied only once they are delivered: ${failure}`];
+    return [`the source may have delayed messages, which could not be counted: ${failure}`];
   }
+}
+
+/** The end offset of each partition of the source's __scheduled_messages. */
+export async function schedulerEndOffsets(source: Cluster): Promise<number[]> {
+  const { length } = (await source.topic(SCHEDULED_MESSAGES_TOPIC)).partitions;
+  if (length > MAX_SCHEDULER_PARTITIONS) {
+    throw new KafkaError('INVALID_PARTITIONS', `the source's ${SCHEDULED_MESSAGES_TOPIC} has ${length} partitions`);
+  }
+  const partitions = Array.from({ length }, (_, partition) => ({ topic: SCHEDULED_MESSAGES_TOPIC, partition }));
+  const ends = await listOffsets(source, partitions, LATEST_TIMESTAMP);
+  return partitions.map((each) => ends.get(partitionName(each))!);
+}
+
+/**
+ * Copies the messages that were pending at the cut, and that have not arrived in the mirror topics since. Resolves with
+ * their number. The topics must have stopped mirroring, and must not be writable yet.
+ * @param cutOffsets the `schedulerEndOffsets` at a time up to which the topics have been copied completely
+ */
+export async function copyDelayedMessages(
+  source: Cluster,
+  destination: Cluster,
+  topics: readonly MirrorTopic[],
+  cutOffsets: readonly number[],
+): Promise<number> {
+  const copies = new Map<string, CopyOfTarget>();
+  for (const { name: topic, source: topicId, partitions } of topics) {
+    for (let partition = 0; partition < partitions; partition++) {
+      const place = { topic, partition };
+      let sequences: Map<number, number> | undefined;
+      const has: CopyOfTarget['has'] = async ({ producerId, baseSequence }) => {
+        sequences ??= await lastSequences(destination, place);
+        return isAtOrBefore(baseSequence, sequences.get(mirroredProducerId(producerId)));
+      };
+      copies.set(partitionKey({ topicId, partition }), { place, has });
+    }
+  }
+  const endOffsets = await schedulerEndOffsets(source);
+  let copied = 0;
+  for (const [partition, cutOffset] of cutOffsets.entries()) {
+    const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition };
+    const log: SchedulerLog = {
+      async *read() {
+        let offset = (await listOffsets(source, [place], EARLIEST_TIMESTAMP)).get(partitionName(place))!;
+        while (offset < endOffsets[partition]!) {
+          const batches = await fetchBatches(source, place, offset);
+          yield batches;
+          offset = batches.at(-1)!.nextOffset;
+        }
+      },
+      isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
+    };
+    copied += await copyPending(destination, log, copies, await findPending(log, copies));
+  }
+  return copied;
+}
+
+/** The last sequence number of each producer in a partition, by producer ID. */
+function lastSequences(cluster: Cluster, place: TopicPartition): Promise<Map<number, number>> {
+  return toLeader(cluster, place, async (leader) => {
+    const body = { topics: [{ name: place.topic, partitionIndexes: [place.partition] }] };
+    const found = (await cluster.toLeader(leader, [place], DESCRIBE_PRODUCERS, body)).topics[0]!.partitions[0]!;
+    throwIfFailed(found, `DescribeProducers for ${partitionName(place)}`);
+    return new Map(found.activeProducers.map(({ producerId, lastSequence }) => [producerId, lastSequence]));
+  });
 }

@@ -1,28 +1,39 @@
 /** Copies everything but the records from a mirror's source: topics, configs, group offsets, ACLs and schemas. */
+
 import { ResourceType } from '../../../protocol/acls.ts';
-import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import {
+  AlterConfigOp,
+  ConfigResourceType,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
+import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import { type GroupOffset, readGroupOffsets, writeGroupOffsets } from '../copy/group-offsets.ts';
+import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { count } from '../health/finding.ts';
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
-import { delayedMessageWarnings } from './delayed-messages.ts';
-import { createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
+import { syncGroups } from './group-sync.ts';
+import { Ledger } from './ledger.ts';
+import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
 
 /**
  * How long records or a topic must be missing from the source before the mirror concludes that they are gone. The delay
  * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
+const MAX_START_OFFSETS = 2000;
 
 /** A topic in the destination cluster, with its config overrides. */
 export interface LocalTopic {
@@ -38,6 +49,8 @@ export interface MetadataSyncOptions {
   readonly localTopic: (name: string) => LocalTopic | undefined;
   readonly localTopicNames: () => string[];
   readonly localSchemasTopic: string;
+  /** The destination's cluster-wide broker configs when the sync starts, which include the mirror's ledger. */
+  readonly localConfigs: ReadonlyMap<string, string>;
 }
 
 export interface SyncResult {
@@ -45,21 +58,25 @@ export interface SyncResult {
   readonly problems: string[];
   /** Messages that explain what is not being copied, either by design or because a permission is missing. */
   readonly notes: string[];
+  /** The numbers of groups, ACLs and schema subjects that follow the source. */
+  readonly copied: { groups: number; acls: number; subjects: number };
 }
 
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   readonly #acls: AclSync;
-  /** The source's group offsets as of the last sync, by `offsetKey`. */
-  #sourceOffsets = new Map<string, number>();
+  readonly #ledger: Ledger;
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
-  #schemasEndOffset: number | undefined;
+  /** The result of the last schema sync, which holds for as long as neither registry has new records. */
+  #schemas: { readonly endOffsets: string; readonly subjects: number; readonly notes: readonly string[] } | undefined;
 
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
-    this.#acls = new AclSync(options.source, options.destination, options.definition.acls);
+    const { mirror, source, destination, definition, localConfigs } = options;
+    this.#ledger = new Ledger(destination, mirror, localConfigs, this.#ownTopics().length > 0);
+    this.#acls = new AclSync(source, destination, definition.acls, this.#ledger);
   }
 
   /**
@@ -68,22 +85,42 @@ export class MetadataSync {
    */
   async run(): Promise<SyncResult> {
     const { source, definition, localTopic } = this.#options;
-    const result: SyncResult = { problems: [], notes: [] };
+    const result: SyncResult = { problems: [], notes: [], copied: { groups: 0, acls: 0, subjects: 0 } };
     const attempt = <T>(what: string, step: Promise<T>) =>
       step.catch((failure) => void result.problems.push(`${what}: ${reasonOf(failure)}`));
-    const topics = await readTopics(source, selectsTopic(definition), [], { withDefaults: true });
+    const copyAcls = async (resourceType: number, resources: readonly string[]): Promise<void> => {
+      result.copied.acls += (await attempt('ACLs', this.#acls.copy(resourceType, resources))) ?? 0;
+    };
+    const selects = selectsTopic(definition);
+    const leftOut = new Set<string>();
+    const matches = (name: string): boolean => selects(name) || !leftOut.add(name);
+    const topics = await this.#withoutForeignQueues(
+      await readTopics(source, matches, [], { withDefaults: true }),
+      result,
+    );
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
-    result.notes.push(...(await delayedMessageWarnings(source, names(topics))));
+    await this.#ledger.add([]);
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
     const added = names(topics).filter((name) => localTopic(name) === undefined);
     await attempt('ACLs', this.#acls.read(result.notes));
-    await attempt('ACLs', this.#acls.copy(ResourceType.TOPIC, [...this.#ownTopics(), ...added]));
-    await attempt('ACLs', this.#acls.copy(ResourceType.TRANSACTIONAL_ID, []));
-    if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic));
-    for (const topic of topics) await attempt(`topic ${topic.name}`, this.#syncTopic(topic));
-    const mirrored = names(topics.filter((topic) => this.#copyOf(topic) !== undefined));
-    const groups = await attempt('group offsets', this.#syncGroups(new Set(mirrored), result));
-    await attempt('ACLs', this.#acls.copy(ResourceType.GROUP, groups ?? []));
+    await copyAcls(ResourceType.TOPIC, [...this.#ownTopics(), ...added]);
+    await copyAcls(ResourceType.TRANSACTIONAL_ID, []);
+    if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
+    for (const topic of topics) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+    const sync = {
+      source,
+      destination: this.#options.destination,
+      ledger: this.#ledger,
+      topics: new Set(names(topics.filter((topic) => this.#copyOf(topic) !== undefined))),
+      ownTopics: new Set(this.#ownTopics()),
+      localTopics: new Set(this.#options.localTopicNames()),
+      isLeftOut: (topic: string) => leftOut.has(topic),
+      notes: result.notes,
+    };
+    const groups = (await attempt('group offsets', syncGroups(sync))) ?? [];
+    result.copied.groups = groups.length;
+    await copyAcls(ResourceType.GROUP, groups);
+    if (result.problems.length === 0) this.#ledger.adopts = false;
     const listed = new Set(names(topics));
     await attempt('deleted topics', this.#findDeleted(this.#ownTopics().filter((name) => !listed.has(name))));
     const deleted = [...this.#missingSinceMs.keys()].filter((name) => this.isDeleted(name));
@@ -126,6 +163,28 @@ export class MetadataSync {
     for (const name of missing) this.#missingSinceMs.set(name, previous.get(name) ?? this.#checkedAtMs);
   }
 
+  /**
+   * Removes new topics that would put jobs into a queue that consumes this cluster's own topics, or would resolve the
+   * dead letters in one of those topics.
+   */
+  async #withoutForeignQueues(topics: readonly TopicDefinition[], { notes }: SyncResult): Promise<TopicDefinition[]> {
+    const { destination, localTopic, localTopicNames } = this.#options;
+    const own = new Set(this.#ownTopics());
+    const foreign = localTopicNames().filter((name) => !own.has(name));
+    const isNew = (name: string): boolean => localTopic(name) === undefined;
+    const hasRetries = topics.some(({ name }) => name.startsWith(RETRY_TOPIC_PREFIX) && isNew(name));
+    const queues = hasRetries ? await readGroupOffsets(destination, new Set(foreign)) : [];
+    const reserved = new Set([
+      ...queues.filter(({ isShareGroup }) => isShareGroup).map(({ group }) => retryTopicOf(group)),
+      ...foreign.map((topic) => resolvedTopicOf({ topic })),
+    ]);
+    return topics.filter(({ name }) => {
+      if (!reserved.has(name) || !isNew(name)) return true;
+      notes.push(`${name} is not copied, because it would change a queue of this cluster`);
+      return false;
+    });
+  }
+
   #ownTopics(): string[] {
     const { mirror, localTopic, localTopicNames } = this.#options;
     return localTopicNames().filter((name) => mirrorTopicState(localTopic(name)!.configs)?.mirror === mirror);
@@ -137,13 +196,15 @@ export class MetadataSync {
     return state?.mirror === this.#options.mirror && state.source === topicId ? local : undefined;
   }
 
-  async #syncTopic(topic: TopicDefinition): Promise<void> {
+  async #syncTopic(topic: TopicDefinition, { notes }: SyncResult): Promise<void> {
     const { mirror, destination, localTopic } = this.#options;
     const { name, partitions, topicId: source } = topic;
-    const configs = new Map(Object.entries(topic.configs));
+    const { configs, changes: adapted } = adaptConfigs(name, new Map(Object.entries(topic.configs)));
+    notes.push(...adapted);
     const local = localTopic(name);
     if (local === undefined) {
-      await createMirrorTopic(destination, { name, partitions, configs, mirror, source });
+      const startOffsets = await this.#startOffsets(topic);
+      await createMirrorTopic(destination, { name, partitions, configs, mirror, source, startOffsets });
       return;
     }
     if (this.#copyOf(topic) === undefined) {
@@ -162,54 +223,47 @@ export class MetadataSync {
     if (changes.length > 0) await alterConfigs(destination, { type: ConfigResourceType.TOPIC, name }, changes);
   }
 
-  /**
-   * Copies group offsets from the source. A copied offset never points past the mirrored records. It moves backwards
-   * only if it has changed in the source. This keeps a group that already consumes from this cluster from being rewound
-   * while it has no members.
-   * @returns the groups that belong to the mirror, excluding those that are also used for other purposes in this
-   * cluster
-   */
-  async #syncGroups(topics: ReadonlySet<string>, { notes }: SyncResult): Promise<string[]> {
-    const { source, destination, localTopicNames } = this.#options;
-    const offsets = await readGroupOffsets(source, topics);
-    if (offsets.length === 0) return [];
-    const localOffsets = await readGroupOffsets(destination, new Set(localTopicNames()));
-    const local = new Map(localOffsets.map((each) => [offsetKey(each), each]));
-    const groups = new Set(offsets.map(({ group }) => group));
-    const ownTopics = new Set(this.#ownTopics());
-    for (const { group, topic } of localOffsets) if (!ownTopics.has(topic)) groups.delete(group);
-    const partitions = new Map<string, TopicPartition>(offsets.map((each) => [partitionName(each), each]));
-    const ends = await listOffsetsOnce(destination, [...partitions.values()], LATEST_TIMESTAMP);
-    const changes = offsets.flatMap((wanted) => {
-      const endOffset = ends.found.get(partitionName(wanted));
-      if (endOffset === undefined) return [];
-      const offset = Math.min(wanted.offset, endOffset);
-      const current = local.get(offsetKey(wanted))?.offset ?? -1;
-      const hasMoved = (this.#sourceOffsets.get(offsetKey(wanted)) ?? wanted.offset) !== wanted.offset;
-      return offset > current || (hasMoved && offset < current) ? [{ ...wanted, offset }] : [];
-    });
-    for (const { group, reason } of await writeGroupOffsets(destination, changes)) {
-      groups.delete(group);
-      notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
-    }
-    if (ends.failure !== undefined) throw ends.failure;
-    this.#sourceOffsets = new Map(offsets.map((each) => [offsetKey(each), each.offset]));
-    return [...groups];
+  /** The source's log start offsets, or undefined if they are unavailable or too many for a config value. */
+  async #startOffsets({ name: topic, partitions: length }: TopicDefinition): Promise<number[] | undefined> {
+    if (length > MAX_START_OFFSETS) return undefined;
+    const partitions = Array.from({ length }, (_, partition) => ({ topic, partition }));
+    const { found, failure } = await listOffsetsOnce(this.#options.source, partitions, EARLIEST_TIMESTAMP);
+    return failure === undefined ? partitions.map((each) => found.get(partitionName(each))!) : undefined;
   }
 
-  async #syncSchemas(topic: string): Promise<void> {
-    const { source, destination, localSchemasTopic } = this.#options;
-    const partitions = await existing(source, [{ topic, partition: 0 }]);
-    if (partitions.length === 0) return;
-    const [endOffset] = (await listOffsets(source, partitions, LATEST_TIMESTAMP)).values();
-    if (endOffset === this.#schemasEndOffset) return;
-    await addSchemas(destination, await readSchemas(source, topic), localSchemasTopic);
-    this.#schemasEndOffset = endOffset;
+  async #syncSchemas(topic: string, { notes, copied }: SyncResult): Promise<void> {
+    const { source, destination, localSchemasTopic, definition } = this.#options;
+    const sourceEnd = await endOffsetOf(source, topic);
+    if (sourceEnd === undefined) return;
+    const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)}`;
+    if (endOffsets !== this.#schemas?.endOffsets) {
+      const ledger = this.#ledger;
+      const item = (subject: string): string => JSON.stringify(['subject', subject]);
+      const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
+      const { records, subjects, notCopied } = selectSchemas(
+        await readSchemas(source, topic),
+        await readSchemas(destination, localSchemasTopic),
+        {
+          selectsTopic: isWhole ? undefined : selectsTopic(definition),
+          // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
+          isCopy: (subject) => ledger.has(item(subject)),
+          copiesMode: false,
+        },
+      );
+      await ledger.add(subjects.map(item));
+      await addSchemas(destination, records, localSchemasTopic);
+      this.#schemas = { endOffsets, subjects: subjects.length, notes: notCopied };
+    }
+    notes.push(...this.#schemas.notes);
+    copied.subjects = this.#schemas.subjects;
   }
 }
 
-function offsetKey(offset: GroupOffset): string {
-  return `${partitionName(offset)} ${offset.group}`;
+async function endOffsetOf(cluster: Cluster, topic: string): Promise<number | undefined> {
+  const partitions = await existing(cluster, [{ topic, partition: 0 }]);
+  const [endOffset] =
+    partitions.length === 0 ? [] : (await listOffsets(cluster, partitions, LATEST_TIMESTAMP)).values();
+  return endOffset;
 }
 
 /** Formats a failure as a single line for an operator, including the underlying socket error if there is one. */

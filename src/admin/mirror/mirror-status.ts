@@ -7,7 +7,7 @@ import { fromBrokers, readReport } from '../../client/reports.ts';
 import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';
 import { count } from '../health/finding.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
-import { listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
+import { gapsOf, listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
 
 export const UNFINISHED_RESTORE_ADVICE = 'Run the same samsa restore command again to finish it, or delete its topics';
 
@@ -22,6 +22,8 @@ export interface MirrorTopicStatus {
   readonly lag: number | null;
   /** The reason why mirroring of this topic has failed or is making no progress. Null if there is no problem. */
   readonly problem: string | null;
+  /** Describes the records that the source deleted before they were copied. Null if there are none. */
+  readonly missed: string | null;
 }
 
 export interface MirrorStatus {
@@ -71,9 +73,15 @@ export async function describeMirrors(
       name,
       fields.get(name),
       topics.filter(({ mirror }) => mirror === name),
-      reports.filter((report) => report.name === name),
+      reports.filter((report) => report.name === name && report.account === undefined),
     ),
   );
+}
+
+/** Returns the account of a finished promotion, or undefined if the broker that has it cannot be reached. */
+export async function readPromotionAccount(cluster: Cluster, name: string, timeoutMs: number) {
+  const responses = await fromBrokers(cluster, { timeoutMs }, (_, id) => readReport(cluster, id, 'mirrors'));
+  return responses.flatMap(({ report }) => report ?? []).find((each) => each.name === name && each.account)?.account;
 }
 
 function statusOf(
@@ -88,12 +96,13 @@ function statusOf(
   const isComplete =
     isRunning && sum(reports.map(({ partitions }) => partitions)) === sum(active.map(({ partitions }) => partitions));
   const reported = reports.flatMap((report) => report.topics);
-  const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping }): MirrorTopicStatus => {
+  const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping, gaps }): MirrorTopicStatus => {
     const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
     const shares = reported.filter((each) => each.topic === topic);
     const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
     const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
-    return { topic, partitions, state, lag: isKnown ? sum(shares.map(({ lag }) => lag)) : null, problem };
+    const lag = isKnown ? sum(shares.map((each) => each.lag)) : null;
+    return { topic, partitions, state, lag, problem, missed: gapsOf({ name: topic, gaps }) };
   });
   const sync = reports.find((report) => report.sync !== null)?.sync;
   const promotion = (['stopping', 'promoting'] as const).find((field) => fields?.has(field));
@@ -146,6 +155,8 @@ export async function mirrorFindings(
     }
     const [problem] = [...problems, ...topics.flatMap((each) => each.problem ?? [])];
     if (problem !== undefined) return { status: 'warning', text: `mirror ${name} is stalled: ${problem}`, advice };
+    const [missed] = topics.flatMap((each) => each.missed ?? []);
+    if (missed !== undefined) return { status: 'warning', text: `mirror ${name} is incomplete: ${missed}`, advice };
     const behind = lag === null ? 'the lag is not known yet' : `the lag is ${count(lag, 'record')}`;
     const from = source === null ? '' : ` from ${source}`;
     return { status: 'ok', text: `mirror ${name} is copying ${count(topics.length, 'topic')}${from}; ${behind}` };

@@ -7,6 +7,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorTopicState } from '../../../protocol/mirror.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -16,6 +17,8 @@ import { createTopic } from '../../client/topics.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
+import { deletedBefore, someOf } from '../copy/account.ts';
+import { count } from '../health/finding.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
 /**
@@ -24,6 +27,10 @@ import { sendMirrorOperation } from './partition-writer.ts';
  */
 const CLUSTER_SPECIFIC =
   /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|local\.retention\.)/;
+
+export const CLUSTER_SPECIFIC_NOTE = 'replication, min.insync.replicas and tiering follow the defaults of this cluster';
+/** The number of gaps that a topic's config lists. */
+export const MAX_GAPS = 20;
 
 export interface NewMirrorTopic {
   readonly name: string;
@@ -35,6 +42,8 @@ export interface NewMirrorTopic {
   readonly source: string;
   /** The replication factor. Defaults to the cluster's default replication factor. */
   readonly replicationFactor?: number | undefined;
+  /** The source's log start offset in each partition. Records that are deleted after that are reported as a gap. */
+  readonly startOffsets?: readonly number[] | undefined;
 }
 
 export interface MirrorTopic extends MirrorTopicState {
@@ -45,6 +54,33 @@ export interface MirrorTopic extends MirrorTopicState {
 /** Whether a topic config has the same meaning in another cluster, and can therefore be copied there. */
 export function isPortableConfig(name: string): boolean {
   return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
+}
+
+/**
+ * Returns the source's configs as a copy of the topic gets them, with a sentence for each that is changed or unknown.
+ * Kafka before 4.0 allowed smaller segments, whose size does not affect which records a topic accepts.
+ */
+export function adaptConfigs(topic: string, source: ReadonlyMap<string, string>) {
+  const configs = new Map([...source].filter(([key]) => isPortableConfig(key)));
+  const unknown = [...source.keys()].filter((key) => findTopicKey(key) === undefined && !isMirrorKey(key));
+  const changes = unknown.length === 0 ? [] : [`${topic} has configs that Samsa does not have: ${someOf(unknown)}`];
+  for (const [key, value] of configs) {
+    const minimum = key.startsWith('segment.') ? /^\[(\d+),/.exec(findTopicKey(key)?.valid ?? '')?.[1] : undefined;
+    if (!(Number(value) < Number(minimum))) continue;
+    configs.set(key, minimum!);
+    changes.push(`${topic} has ${key}=${value}, which is raised to the minimum of ${minimum}`);
+  }
+  return { configs, changes };
+}
+
+/** Describes the records that the source deleted before they were copied. Returns null if there are none. */
+export function gapsOf({ name: topic, gaps }: Pick<MirrorTopic, 'name' | 'gaps'>): string | null {
+  if (gaps === undefined) return null;
+  const all = gaps.split(',');
+  const [partition = 0, from = 0, to = 0] = all[0]!.split(/[:-]/).map(Number);
+  const first = deletedBefore('mirrored', partitionName({ topic, partition }), from, to);
+  if (all.length === 1) return first;
+  return `${first}, as were ${all.length < MAX_GAPS ? '' : 'at least '}${count(all.length - 1, 'more range')}; see the broker logs`;
 }
 
 /**
@@ -69,7 +105,7 @@ export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
  */
 export async function createMirrorTopic(
   cluster: Cluster,
-  { name, partitions, configs, mirror, source, replicationFactor = -1 }: NewMirrorTopic,
+  { name, partitions, configs, mirror, source, replicationFactor = -1, startOffsets }: NewMirrorTopic,
   { validateOnly = false } = {},
 ): Promise<Record<string, string>> {
   // Brokers act on the records of system topics, so a source or an archive must not supply them.
@@ -81,9 +117,10 @@ export async function createMirrorTopic(
     numPartitions: partitions,
     replicationFactor,
     configs: {
-      ...Object.fromEntries([...configs].filter(([key]) => isPortableConfig(key))),
+      ...Object.fromEntries(adaptConfigs(name, configs).configs),
       [MIRROR_TOPIC_KEYS.name]: mirror,
       [MIRROR_TOPIC_KEYS.source]: source,
+      ...(startOffsets && { [MIRROR_TOPIC_KEYS.startOffsets]: startOffsets.join() }),
     },
   };
   const created = await createTopic(cluster, topic, { validateOnly });
@@ -121,8 +158,13 @@ async function readStates(link: BrokerLink, names: readonly string[]): Promise<M
 /**
  * Makes mirror topics writable: stops copying, aborts the transactions that the source left open, and removes the mirror
  * configs. Resolves once every live broker accepts writes. Call it again to resume; writable topics are skipped.
+ * @param onStopped runs when the topics' records are final, and before any of them is writable
  */
-export async function promoteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
+export async function promoteTopics(
+  cluster: Cluster,
+  names: readonly string[],
+  onStopped?: (topics: readonly MirrorTopic[]) => Promise<void>,
+): Promise<void> {
   const { SET, DELETE } = AlterConfigOp;
   const alter = (name: string, changes: readonly ConfigChange[]) =>
     cluster.retrying(() => alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, changes));
@@ -144,8 +186,9 @@ export async function promoteTopics(cluster: Cluster, names: readonly string[]):
         cluster.retrying(() => sendMirrorOperation(cluster, { topic, partition }, 'stop')),
       ),
     );
-    await alter(topic, removals);
   }
+  await onStopped?.(topics);
+  for (const { name } of topics) await alter(name, removals);
   await cluster.retrying(async () => {
     for (const { nodeId } of (await cluster.metadata([])).brokers) {
       const [topic] = (await readStates(await cluster.broker(nodeId), names)).keys();

@@ -1,28 +1,48 @@
 /**
  * Starts, stops and promotes mirrors. The brokers do the work, so the caller does not have to keep running (ADR 0094).
  */
+import type { PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
+import { Account, type AccountResult, someOf } from '../copy/account.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,
   type MirrorDefinition,
+  neverMirrored,
   removeMirror,
   selectsTopic,
   setMirrorFields,
   sourceConfig,
 } from './definition.ts';
 import { delayedMessageWarnings } from './delayed-messages.ts';
-import { describeMirrors, type MirrorStatus, readMirrorFields, UNFINISHED_RESTORE_ADVICE } from './mirror-status.ts';
-import { checkMirrorSupport, listMirrorTopics, promoteTopics } from './mirror-topics.ts';
+import { deleteLedger } from './ledger.ts';
+import {
+  describeMirrors,
+  type MirrorStatus,
+  readMirrorFields,
+  readPromotionAccount,
+  UNFINISHED_RESTORE_ADVICE,
+} from './mirror-status.ts';
+import {
+  adaptConfigs,
+  checkMirrorSupport,
+  createMirrorTopic,
+  listMirrorTopics,
+  promoteTopics,
+} from './mirror-topics.ts';
 
 export const REPORT_TIMEOUT_MS = 5_000;
 const POLL_MS = 250;
+const PARALLEL_CHECKS = 8;
+const FORCED =
+  'the promotion was forced, so pending delayed messages and retries, and the latest records and group offsets, are not copied';
 
 export interface StartOptions {
   /**
@@ -33,10 +53,9 @@ export interface StartOptions {
   readonly dryRun?: boolean | undefined;
 }
 
-export interface StartResult {
+export interface StartResult extends AccountResult {
   /** The topics that the mirror selects at present. Null if the source was not checked. */
   readonly topics: readonly TopicDefinition[] | null;
-  readonly warnings: readonly string[];
 }
 
 /**
@@ -69,10 +88,14 @@ export async function startMirror(
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
   const topics = canCheck ? await checkSource(cluster, name, definition, source) : null;
-  const warnings = canCheck ? await delayedMessageWarnings(source, topics?.map((topic) => topic.name) ?? []) : [];
+  const account = new Account();
+  for (const topic of topics ?? [])
+    adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
+  if (canCheck) (await delayedMessageWarnings(source, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
+  neverMirrored(definition).forEach(account.note);
   const fields = { definition: JSON.stringify(stored), promoting: null, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
-  return { topics, warnings };
+  return { topics, ...account.result };
 }
 
 /**
@@ -100,11 +123,33 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
   const taken = new Set(local.topics.map((topic) => topic.name));
   for (const topic of own) taken.delete(topic.name);
   const conflicts = topics.map((topic) => topic.name).filter((topic) => taken.has(topic));
-  if (conflicts.length === 0) return topics;
-  throw new KafkaError(
-    'TOPIC_ALREADY_EXISTS',
-    `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
-  );
+  if (conflicts.length > 0) {
+    throw new KafkaError(
+      'TOPIC_ALREADY_EXISTS',
+      `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
+    );
+  }
+  const existing = new Set(own.map((topic) => topic.name));
+  const added = topics.filter((topic) => !existing.has(topic.name));
+  await inParallel(added, PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
+  return topics;
+}
+
+async function checkCreation(
+  cluster: Cluster,
+  mirror: string,
+  { name, partitions, topicId, configs }: TopicDefinition,
+) {
+  const topic = { name, partitions, mirror, source: topicId, configs: new Map(Object.entries(configs)) };
+  await cluster
+    .retrying(() => createMirrorTopic(cluster, topic, { validateOnly: true }))
+    .catch((cause: unknown) => {
+      if (!(cause instanceof KafkaError)) throw cause;
+      // The brokers create the topic, so this user needs no permission to do so.
+      if (cause.error.endsWith('_AUTHORIZATION_FAILED')) return;
+      const advice = 'Change it in the source, or leave it out with --exclude-topics';
+      throw new KafkaError(cause.error, `${name} cannot be mirrored: ${cause.message}. ${advice}`, { cause });
+    });
 }
 
 /** Returns the status of one mirror. Rejects if the mirror does not exist. */
@@ -129,6 +174,11 @@ export interface PromoteOptions {
    * catch up.
    */
   readonly force?: boolean | undefined;
+  /**
+   * How long the source must have received nothing. By default, it is twice the longest recent pause between writes, and
+   * at least 2 seconds. With 0, the promotion waits only for the records that the source has now.
+   */
+  readonly idleMs?: number | undefined;
   readonly dryRun?: boolean | undefined;
   /** Aborting this signal cancels the promotion, unless the mirror has already caught up. */
   readonly signal?: AbortSignal | undefined;
@@ -139,12 +189,17 @@ export interface PromoteOptions {
   readonly onProgress?: (status: MirrorStatus) => void;
 }
 
-/**
- * Waits until the mirror has caught up, makes its topics writable, and removes the mirror. Returns the names of the
- * promoted topics.
- */
-export async function promoteMirror(cluster: Cluster, name: string, options: PromoteOptions = {}): Promise<string[]> {
-  const { force = false, dryRun = false } = options;
+export interface Promotion {
+  /** The names of the promoted topics. */
+  readonly topics: readonly string[];
+  /** Null after a dry run, a forced promotion, or a restart of the broker that had the account. */
+  readonly copied: PromotionAccount['copied'] | null;
+  readonly notCopied: readonly string[];
+}
+
+/** Waits until the mirror has caught up, makes its topics writable, and removes the mirror. */
+export async function promoteMirror(cluster: Cluster, name: string, options: PromoteOptions = {}): Promise<Promotion> {
+  const { force = false, dryRun = false, idleMs } = options;
   const status = await describeMirror(cluster, name);
   if (name === RESTORE_MIRROR) {
     const reason = 'an unfinished restore cannot be promoted, because it may have only part of a transaction';
@@ -154,9 +209,15 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
   if (!force) checkCanCatchUp(status);
   options.onProgress?.(status);
   if (status.state !== 'paused' || dryRun) {
-    await setMirrorFields(cluster, name, { [force ? 'stopping' : 'promoting']: 'true' }, { validateOnly: dryRun });
+    const fields = force ? { stopping: 'true' } : { promoting: String(idleMs ?? true) };
+    await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
   }
-  if (dryRun) return [...topics];
+  const known = [
+    ...(force ? [FORCED, ...shortfalls(status)] : []),
+    ...status.notes,
+    ...status.topics.flatMap(({ missed }) => missed ?? []),
+  ];
+  if (dryRun) return { topics: [...topics], copied: null, notCopied: [...known, ...neverMirrored()] };
   try {
     await untilRemoved(cluster, name, topics, options);
   } catch (failure) {
@@ -166,9 +227,27 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     throw failure;
   }
   // The brokers do no work for a stopped mirror, so in a forced promotion this client promotes the topics itself.
-  if (force) await promoteTopics(cluster, [...topics]);
-  else await checkPromoted(cluster, name, [...topics]);
-  return [...topics].sort();
+  if (force) {
+    await promoteTopics(cluster, [...topics]);
+    await deleteLedger(cluster, name);
+  } else {
+    await checkPromoted(cluster, name, [...topics]);
+    const account = await readPromotionAccount(cluster, name, REPORT_TIMEOUT_MS);
+    if (account !== undefined) return { topics: [...topics].sort(), ...account };
+    known.push('the final account is unavailable; see the log of the broker that coordinated the mirror');
+  }
+  return { topics: [...topics].sort(), copied: null, notCopied: [...known, ...neverMirrored()] };
+}
+
+/** Describes what a mirror is known to lack at present. */
+function shortfalls({ topics, problems }: MirrorStatus): string[] {
+  const behind = topics.filter(({ lag }) => lag !== 0).map(({ topic, lag }) => `${topic} (${lag ?? 'unknown'})`);
+  const failures = topics.flatMap(({ state, problem }) => (state === 'failed' && problem) || []);
+  return [
+    ...(behind.length > 0 ? [`topics that lagged, with their lag: ${someOf(behind)}`] : []),
+    ...failures,
+    ...problems,
+  ];
 }
 
 async function untilRemoved(cluster: Cluster, name: string, topics: Set<string>, options: PromoteOptions) {

@@ -1,49 +1,66 @@
 /**
  * Performs the cluster-wide tasks of a mirror, and runs on only one broker. It syncs metadata from the source cluster,
- * and promotes the mirror on request. It keeps no state of its own, so another broker can take over at any time.
+ * and promotes the mirror on request. All of its state is in the metadata, so another broker can take over at any time.
  */
-import type { MirrorReport } from '../../../protocol/broker-reports.ts';
+
+import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { someOf } from '../../admin/copy/account.ts';
 import { count } from '../../admin/health/finding.ts';
-import { removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
+import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
+import {
+  copyDelayedMessages,
+  delayedMessageWarnings,
+  SCHEDULER_PERMISSIONS,
+} from '../../admin/mirror/delayed-messages.ts';
+import { deleteLedger } from '../../admin/mirror/ledger.ts';
 import { MetadataSync, reasonOf, type SyncResult } from '../../admin/mirror/metadata-sync.ts';
-import { promoteTopics } from '../../admin/mirror/mirror-topics.ts';
+import { gapsOf, type MirrorTopic, promoteTopics } from '../../admin/mirror/mirror-topics.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { type Isolation, listOffsetsOnce } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { type MirrorField, mirrorKey, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { CatchUp, endOffsets } from './catch-up.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 
 const SYNC_INTERVAL_MS = 5_000;
 const PROMOTION_INTERVAL_MS = 500;
-/** How long the source cluster must go without receiving new records before the mirror can be promoted. */
-const IDLE_MS = 2_000;
-/**
- * Used instead of `IDLE_MS` while transactions are open. It is longer because a transaction coordinator failover can
- * delay the markers of a transaction that has already committed.
- */
-const IDLE_WITH_TRANSACTIONS_MS = 15_000;
-const MAX_REPORTED = 5;
+/** How long a promotion waits for the source's final end offsets, which are only reported. */
+const FINAL_CHECK_MS = 5_000;
+const MAX_REPORTED = 8;
 const MAX_REPORTED_CHARS = 400;
+
+/** The value of the `stopping` field, with everything that another broker needs to finish the promotion. */
+interface Decision extends Pick<SyncResult, 'copied'> {
+  readonly notCopied: readonly string[];
+  readonly schedulerOffsets: readonly number[] | null;
+}
 
 export class MirrorCoordinator {
   readonly #ports: MirrorPorts;
   readonly #name: string;
   readonly #destination: Cluster;
-  readonly #source: { readonly cluster: Cluster; readonly sync: MetadataSync } | Error;
+  readonly #source: (MirrorSource & { readonly sync: MetadataSync }) | Error;
   readonly #logger: Logger;
   /** The result of the latest metadata sync, or undefined if none has run yet. */
-  #result: SyncResult | undefined;
+  #result: Pick<SyncResult, 'problems' | 'notes'> | undefined;
   #syncedAtMs: number;
   #waitingFor: string | null = null;
-  /** The source cluster's end offsets as last seen during a promotion, and the time at which they last changed. */
-  #idle: { readonly endOffsets: string; readonly sinceMs: number } | undefined;
-  #wasPromoting = false;
+  readonly #onPromoted: (account: PromotionAccount) => void;
+  #catchUp: CatchUp | undefined;
+  #promoting: string | undefined;
   #wake = (): void => {};
 
-  constructor(ports: MirrorPorts, name: string, source: MirrorSource | Error, destination: Cluster) {
+  constructor(
+    ports: MirrorPorts,
+    name: string,
+    source: MirrorSource | Error,
+    destination: Cluster,
+    onPromoted: (account: PromotionAccount) => void,
+  ) {
+    this.#onPromoted = onPromoted;
     this.#ports = ports;
     this.#name = name;
     this.#logger = ports.loggers.named('samsa.replication');
@@ -71,8 +88,9 @@ export class MirrorCoordinator {
       localTopic,
       localTopicNames: () => [...metadata.image().topicsByName.keys()],
       localSchemasTopic: config.schemaRegistryTopic,
+      localConfigs: metadata.image().configs(ConfigResourceType.BROKER, ''),
     });
-    return { cluster, sync };
+    return { definition, cluster, sync };
   }
 
   /** The time since the last metadata sync that completed without errors. */
@@ -82,15 +100,15 @@ export class MirrorCoordinator {
 
   /** Called after each metadata change. */
   update(): void {
-    const isPromoting = this.#has('promoting');
-    if (isPromoting !== this.#wasPromoting) this.#wake();
-    this.#wasPromoting = isPromoting;
+    const promoting = this.#field('promoting');
+    if (promoting === this.#promoting) return;
+    this.#promoting = promoting;
+    this.#catchUp = undefined;
+    this.#wake();
   }
 
   report(): MirrorReport['sync'] {
     if (this.#result === undefined) return null;
-    const some = (lines: readonly string[]) =>
-      lines.slice(0, MAX_REPORTED).map((line) => line.slice(0, MAX_REPORTED_CHARS));
     return { problems: some(this.#result.problems), notes: some(this.#result.notes), waitingFor: this.#waitingFor };
   }
 
@@ -100,8 +118,12 @@ export class MirrorCoordinator {
     this.#wake();
   }
 
+  #field(field: MirrorField): string | undefined {
+    return this.#ports.metadata.image().configs(ConfigResourceType.BROKER, '').get(mirrorKey(this.#name, field));
+  }
+
   #has(field: MirrorField): boolean {
-    return this.#ports.metadata.image().configs(ConfigResourceType.BROKER, '').has(mirrorKey(this.#name, field));
+    return this.#field(field) !== undefined;
   }
 
   async #run(): Promise<void> {
@@ -113,7 +135,7 @@ export class MirrorCoordinator {
         await this.#step();
       } catch (failure) {
         if (this.#destination.isClosed) return;
-        this.#idle = undefined;
+        this.#catchUp = undefined;
         this.#waitingFor = null;
         this.#setResult({ problems: [reasonOf(failure)], notes: [] });
       }
@@ -126,68 +148,108 @@ export class MirrorCoordinator {
     if (this.#has('stopping')) return this.#promote();
     // Do not report a failure to open the source here, because every broker already reports it.
     if (this.#source instanceof Error) return;
-    if (!this.#has('promoting')) {
-      this.#idle = undefined;
+    const { cluster, sync, definition } = this.#source;
+    const runSync = async (): Promise<SyncResult> => {
+      const result = await sync.run();
+      const delayed = await delayedMessageWarnings(
+        cluster,
+        this.#topics().map(({ name }) => name),
+      );
+      this.#setResult({ problems: result.problems, notes: [...delayed, ...result.notes] });
+      return result;
+    };
+    const promoting = this.#field('promoting');
+    if (promoting === undefined) {
       this.#waitingFor = null;
-      return this.#setResult(await this.#source.sync.run());
+      return void (await runSync());
     }
-    this.#waitingFor = await this.#catchUp(this.#source.cluster, this.#source.sync);
+    this.#catchUp ??= new CatchUp(cluster, this.#destination, /^\d+$/.test(promoting) ? Number(promoting) : undefined);
+    const catchUp = this.#catchUp;
+    const check = () => catchUp.check(partitionsOf(this.#topics().filter(({ name }) => !sync.isDeleted(name))));
+    // Check both before and after the metadata is synced. This ensures that group offsets are not clamped to an
+    // incomplete log, and that no newly added topic or partition is missed.
+    const before = await check().catch(reasonOf);
+    const { problems, notes, copied } = await runSync();
+    this.#waitingFor = (problems[0] ?? before)?.slice(0, MAX_REPORTED_CHARS) ?? (await check());
+    if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
+    const { schedulerOffsets, delayedMessages, unstable } = catchUp.state!;
+    const notCopied = [
+      ...(delayedMessages > 0 && schedulerOffsets === null
+        ? [`${count(delayedMessages, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`]
+        : []),
+      ...(unstable.length > 0 ? [`open transactions in ${someOf(unstable)} are aborted`] : []),
+      ...this.#topics().flatMap((topic) => gapsOf(topic) ?? []),
+      ...notes,
+    ];
+    const decision: Decision = {
+      copied,
+      schedulerOffsets,
+      notCopied: [...some(notCopied), ...neverMirrored(definition)],
+    };
     // Record the decision to promote in the metadata before acting on it. A promotion cannot be undone, and another
     // broker may have to finish it.
-    if (this.#waitingFor === null && this.#has('promoting')) {
-      await setMirrorFields(this.#destination, this.#name, { stopping: 'true' });
-    }
-  }
-
-  /**
-   * Returns a description of what the promotion is still waiting for, or null if it can proceed. The end offsets are
-   * checked both before and after the metadata is synced. This ensures that group offsets are not clamped to an
-   * incomplete log, and that no newly added topic or partition is missed.
-   */
-  async #catchUp(source: Cluster, sync: MetadataSync): Promise<string | null> {
-    const before = await this.#compareEndOffsets(source, sync).catch(reasonOf);
-    this.#setResult(await sync.run());
-    const waitingFor = this.#result!.problems[0] ?? before;
-    if (waitingFor !== null) return waitingFor.slice(0, MAX_REPORTED_CHARS);
-    return this.#compareEndOffsets(source, sync);
-  }
-
-  async #compareEndOffsets(source: Cluster, sync: MetadataSync): Promise<string | null> {
-    const topics = this.#topics().filter(({ name }) => !sync.isDeleted(name));
-    const partitions = topics.flatMap(({ name: topic, partitions: all }) =>
-      Array.from(all.keys(), (partition) => ({ topic, partition })),
-    );
-    const local = await endOffsets(this.#destination, partitions);
-    const remote = await endOffsets(source, partitions);
-    const stable = await endOffsets(source, partitions, 'read_committed');
-    const nowMs = this.#ports.clock.monotonic();
-    const text = JSON.stringify([...remote].sort());
-    if (this.#idle?.endOffsets !== text) this.#idle = { endOffsets: text, sinceMs: nowMs };
-    const idleMs = nowMs - this.#idle.sinceMs;
-    if (idleMs < IDLE_MS) return 'producers to stop writing to the source';
-    const behind = [...remote].filter(([name, offset]) => local.get(name) !== offset);
-    if (behind.length > 0) return `${count(behind.length, 'partition')} to catch up, such as ${behind[0]![0]}`;
-    const hasOpenTransactions = [...remote].some(([name, offset]) => stable.get(name) !== offset);
-    return hasOpenTransactions && idleMs < IDLE_WITH_TRANSACTIONS_MS ? 'open transactions of the source to end' : null;
+    await setMirrorFields(this.#destination, this.#name, { stopping: JSON.stringify(decision) });
   }
 
   async #promote(): Promise<void> {
-    const topics = this.#topics().map(({ name }) => name);
-    await promoteTopics(this.#destination, topics);
+    const decision = parseDecision(this.#field('stopping')!);
+    const names = this.#topics().map(({ name }) => name);
+    let [delayedMessages, leftBehind] = [0, [] as string[]];
+    await promoteTopics(this.#destination, names, async (topics) => {
+      if (decision === undefined) return;
+      delayedMessages = await this.#copyDelayed(topics, decision);
+      const found = this.#leftBehind(topics, delayedMessages > 0).then((sentences) => {
+        leftBehind = sentences;
+      });
+      await waitAtMost(
+        this.#ports.clock,
+        FINAL_CHECK_MS,
+        found.catch(() => {}),
+      );
+    });
     // Check again for mirror topics, because one may have been created just as mirroring was being stopped.
     if (this.#topics().length > 0) return;
-    this.#logger.info({ mirror: this.#name }, `promoted mirror ${this.#name}; its topics are now writable`);
+    const account = decision && {
+      copied: { ...decision.copied, delayedMessages },
+      notCopied: [...leftBehind, ...decision.notCopied, LATER_RECORDS],
+    };
+    if (account !== undefined) this.#onPromoted(account);
+    this.#logger.info({ mirror: this.#name, ...account }, `promoted mirror ${this.#name}; its topics are now writable`);
+    await deleteLedger(this.#destination, this.#name);
     await removeMirror(this.#destination, this.#name);
   }
 
-  #topics() {
-    const image = this.#ports.metadata.image();
-    return [...image.topicsByName.values()].filter(
-      ({ name }) => mirrorTopicState(image.configs(ConfigResourceType.TOPIC, name))?.mirror === this.#name,
-    );
+  async #copyDelayed(topics: readonly MirrorTopic[], { schedulerOffsets }: Decision): Promise<number> {
+    if (schedulerOffsets === null || topics.length === 0) return 0;
+    try {
+      if (this.#source instanceof Error) throw this.#source;
+      return await copyDelayedMessages(this.#source.cluster, this.#destination, topics, schedulerOffsets);
+    } catch (cause) {
+      throw new Error(`cannot copy the delayed messages, which --force would leave out: ${reasonOf(cause)}`);
+    }
   }
 
-  #setResult(result: SyncResult): void {
+  /** Reports the records that the source has received since the decision to promote. */
+  async #leftBehind(topics: readonly MirrorTopic[], hasDelayedMessages: boolean): Promise<string[]> {
+    if (this.#source instanceof Error) return [];
+    const local = await endOffsets(this.#destination, partitionsOf(topics));
+    const { found } = await listOffsetsOnce(this.#source.cluster, partitionsOf(topics), LATEST_TIMESTAMP);
+    const behind = [...found].filter(([name, offset]) => offset > local.get(name)!);
+    if (behind.length === 0) return [];
+    const places = someOf(behind.map(([name]) => `${name} from offset ${local.get(name)}`));
+    const exception = hasDelayedMessages ? ', unless they are delayed messages, which are delivered here too' : '';
+    return [`the source is still receiving records, which are left behind${exception}: ${places}`];
+  }
+
+  #topics(): MirrorTopic[] {
+    const image = this.#ports.metadata.image();
+    return [...image.topicsByName.values()].flatMap(({ name, partitions }) => {
+      const state = mirrorTopicState(image.configs(ConfigResourceType.TOPIC, name));
+      return state?.mirror === this.#name ? [{ ...state, name, partitions: partitions.size }] : [];
+    });
+  }
+
+  #setResult(result: Pick<SyncResult, 'problems' | 'notes'>): void {
     if (this.#destination.isClosed) return;
     const known = new Set([...(this.#result?.problems ?? []), ...(this.#result?.notes ?? [])]);
     for (const line of [...result.problems, ...result.notes]) {
@@ -198,8 +260,21 @@ export class MirrorCoordinator {
   }
 }
 
-async function endOffsets(cluster: Cluster, partitions: readonly TopicPartition[], isolation?: Isolation) {
-  const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP, isolation);
-  if (failure !== undefined) throw failure;
-  return found;
+const LATER_RECORDS = 'records that the source receives from now on stay there; check that no producer still uses it';
+
+/** Returns undefined for a forced promotion. */
+function parseDecision(text: string): Decision | undefined {
+  return text.startsWith('{') ? JSON.parse(text) : undefined;
+}
+
+function partitionsOf(topics: readonly MirrorTopic[]): TopicPartition[] {
+  return topics.flatMap(({ name: topic, partitions: length }) =>
+    Array.from({ length }, (_, partition) => ({ topic, partition })),
+  );
+}
+
+/** Shortens lines to fit into a report, and says how many are left out. */
+function some(lines: readonly string[]): string[] {
+  const kept = lines.slice(0, MAX_REPORTED).map((line) => line.slice(0, MAX_REPORTED_CHARS));
+  return kept.length < lines.length ? [...kept, `and ${lines.length - kept.length} more; see the broker logs`] : kept;
 }

@@ -3,6 +3,7 @@
  * per source broker. It acts as an ordinary `read_uncommitted` consumer without a group. It therefore sees transaction
  * markers, but never records above the source's high watermark.
  */
+
 import {
   AlterConfigOp,
   CONSUMER_REPLICA_ID,
@@ -16,10 +17,12 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import { groupByTopic } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
+import { MAX_GAPS } from '../../admin/mirror/mirror-topics.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
+import { alterConfigs, describeConfigs } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -70,6 +73,7 @@ export class MirrorFetcher {
   readonly #fetching = new Set<number>();
   readonly #closing = new AbortController();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_FETCHES);
+  readonly #gapWrites = new Mutex();
   #isLookingUp = false;
   /** The number of leader lookups since the last fetch that succeeded for all of its partitions. */
   #retries = 0;
@@ -98,7 +102,11 @@ export class MirrorFetcher {
       const { mirror } = partition.log.config;
       if (!partition.isLeader || mirror?.mirror !== this.#name || mirror.isStopping || mirror.error !== null) continue;
       const known = previous.get(partition);
-      this.#copies.set(partition, known?.isCurrent ? known : new PartitionCopy(partition, mirror.source, this.#ports));
+      const storeGap = (from: number, to: number) => this.#gapWrites.run(() => this.#storeGap(partition, from, to));
+      this.#copies.set(
+        partition,
+        known?.isCurrent ? known : new PartitionCopy(partition, mirror.source, this.#ports, storeGap),
+      );
     }
     void this.#lookUpLeaders();
   }
@@ -158,6 +166,21 @@ export class MirrorFetcher {
     await alterConfigs(this.#destination, { type: ConfigResourceType.TOPIC, name: topic }, [change]).catch((err) =>
       logger.warn({ err, topic }, `failed to store the error of mirror topic ${topic}; retrying`),
     );
+  }
+
+  /**
+   * Adds a gap to the topic's config, so that the status and the promotion report it. If two brokers do so at once, one
+   * of the gaps may be only in its broker's log.
+   */
+  async #storeGap({ topicPartition: { topic, partition } }: Partition, from: number, to: number): Promise<void> {
+    const resource = { type: ConfigResourceType.TOPIC, name: topic };
+    const [stored] = await describeConfigs(this.#destination, resource, { keys: [MIRROR_TOPIC_KEYS.gaps] });
+    const others = (stored?.value?.split(',') ?? []).filter((gap) => !gap.startsWith(`${partition}:${from}-`));
+    if (others.length >= MAX_GAPS) return;
+    const value = [...others, `${partition}:${from}-${to}`].join();
+    await alterConfigs(this.#destination, resource, [
+      { name: MIRROR_TOPIC_KEYS.gaps, value, configOperation: AlterConfigOp.SET },
+    ]);
   }
 
   /**

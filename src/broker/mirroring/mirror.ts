@@ -2,7 +2,7 @@
  * Runs one mirror on this broker. It fetches records for the mirror partitions that the broker leads, and may also act
  * as the mirror's coordinator.
  */
-import type { MirrorReport } from '../../../protocol/broker-reports.ts';
+import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -17,7 +17,9 @@ const MAX_PROBLEM_CHARS = 400;
 interface MirrorSettings {
   /** The mirror's definition, in the serialized form that is stored in the metadata. */
   readonly definition: string;
-  readonly isStopping: boolean;
+  /** The value of the `stopping` field. */
+  readonly stopping: string | undefined;
+  readonly onPromoted: (account: PromotionAccount) => void;
 }
 
 export class Mirror {
@@ -46,7 +48,7 @@ export class Mirror {
       this.#ports.loggers
         .named('samsa.replication')
         .error({ mirror: this.name }, `mirror ${this.name}: ${source.message}`);
-    } else if (!this.settings.isStopping) {
+    } else if (this.settings.stopping === undefined) {
       this.#fetcher = new MirrorFetcher(this.#ports, this.name, source, this.#destination);
     }
     this.update(this.#ports.metadata.image(), true);
@@ -72,7 +74,13 @@ export class Mirror {
     if (this.#source === undefined) return;
     if (havePartitionsChanged) this.fetcher?.assignPartitions();
     if (adminBrokerOf(image) === this.#ports.config.nodeId) {
-      this.#coordinator ??= new MirrorCoordinator(this.#ports, this.name, this.#source, this.#destination);
+      this.#coordinator ??= new MirrorCoordinator(
+        this.#ports,
+        this.name,
+        this.#source,
+        this.#destination,
+        this.settings.onPromoted,
+      );
       this.#coordinator.update();
     } else {
       this.#coordinator?.close();

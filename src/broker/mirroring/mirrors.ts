@@ -1,5 +1,5 @@
 /** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
-import type { MirrorReport } from '../../../protocol/broker-reports.ts';
+import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { mirrorFields } from '../../common/config/mirror-keys.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -10,11 +10,14 @@ import type { MirrorPorts } from './ports.ts';
  * The size limit for the topic list in a report. A report is sent as a config value, which cannot exceed 32,767 bytes,
  * so this limit leaves room for the other fields.
  */
-const MAX_TOPIC_REPORT_BYTES = 16_000;
+const MAX_TOPIC_REPORT_BYTES = 12_000;
+const MAX_ACCOUNT_BYTES = 8_000;
 
 export class Mirrors {
   readonly #ports: MirrorPorts;
   readonly #mirrors = new Map<string, Mirror>();
+  /** The last reports of the mirrors that this broker has promoted most recently. */
+  #promoted: MirrorReport[] = [];
 
   constructor(ports: MirrorPorts, stopping: AbortSignal) {
     this.#ports = ports;
@@ -33,7 +36,25 @@ export class Mirrors {
   }
 
   report(): MirrorReport[] {
-    return Array.from(this.all, (mirror) => mirror.report(MAX_TOPIC_REPORT_BYTES / this.#mirrors.size));
+    const running = Array.from(this.all, (mirror) => mirror.report(MAX_TOPIC_REPORT_BYTES / this.#mirrors.size));
+    return [...running, ...this.#promoted];
+  }
+
+  #keepAccount(name: string, account: PromotionAccount): void {
+    // A promotion that is repeated after a failure finds nothing left to copy, so the first account is the right one.
+    if (this.#promoted.some((report) => report.name === name)) return;
+    this.#promoted.push({
+      name,
+      source: '',
+      problem: null,
+      partitions: 0,
+      lag: 0,
+      topics: [],
+      isCut: false,
+      sync: null,
+      account,
+    });
+    while (Buffer.byteLength(JSON.stringify(this.#promoted)) > MAX_ACCOUNT_BYTES) this.#promoted.shift();
   }
 
   #applyDefinitions(image: MetadataImage): void {
@@ -42,12 +63,15 @@ export class Mirrors {
     // requests, which could otherwise hang if the source is unreachable.
     this.#retain(({ name, settings }) => {
       const fields = defined.get(name);
-      return fields?.get('definition') === settings.definition && fields.has('stopping') === settings.isStopping;
+      return fields?.get('definition') === settings.definition && fields.get('stopping') === settings.stopping;
     });
     for (const [name, fields] of defined) {
       const definition = fields.get('definition');
       if (definition === undefined || this.#mirrors.has(name)) continue;
-      this.#mirrors.set(name, new Mirror(this.#ports, name, { definition, isStopping: fields.has('stopping') }));
+      const stopping = fields.get('stopping');
+      if (stopping === undefined) this.#promoted = this.#promoted.filter((report) => report.name !== name);
+      const onPromoted = (account: PromotionAccount): void => this.#keepAccount(name, account);
+      this.#mirrors.set(name, new Mirror(this.#ports, name, { definition, stopping, onPromoted }));
     }
   }
 

@@ -6,6 +6,7 @@
 import { checkSourceBatch, MAX_APPEND_OFFSETS, mirrorAppends } from '../../../protocol/mirror.ts';
 import { allBatches, type BatchView, batches as batchesIn } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import { deletedBefore } from '../../admin/copy/account.ts';
 import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -32,6 +33,8 @@ export interface Fetched {
   readonly logStartOffset: number;
 }
 
+type StoreGap = (from: number, to: number) => Promise<void>;
+
 export class PartitionCopy {
   readonly partition: Partition;
   /** The local leader epoch. A new epoch needs a new instance, since the log may have been truncated in between. */
@@ -49,15 +52,25 @@ export class PartitionCopy {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #buffers: BrokerPorts['buffers'];
+  readonly #storeGap: StoreGap;
   #leader: SourceLeader | undefined;
   #sourceStartOffset = 0;
+  /** The end of the last gap that was stored. */
+  #reportedOffset = 0;
   #sourceEndOffset: number | undefined;
   /** Whether the source's current leader is known to have the last batch that was copied. */
   #isVerified = false;
   #doubtSinceMs: number | undefined;
   #missingSinceMs: number | undefined;
 
-  constructor(partition: Partition, sourceTopicId: string, { clock, loggers, buffers }: BrokerPorts) {
+  /** @param storeGap records offsets that the source has deleted, from `from` up to but excluding `to` */
+  constructor(
+    partition: Partition,
+    sourceTopicId: string,
+    { clock, loggers, buffers }: BrokerPorts,
+    storeGap: StoreGap,
+  ) {
+    this.#storeGap = storeGap;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
     this.sourceTopicId = sourceTopicId;
@@ -161,6 +174,7 @@ export class PartitionCopy {
     this.#doubtSinceMs = undefined;
     const isEmpty = fetchOffset === highWatermark;
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
+    await this.#reportDeleted(endOffset, logStartOffset);
     const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
     for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
       if (!this.isCurrent) return;
@@ -180,18 +194,28 @@ export class PartitionCopy {
     );
   }
 
+  /** Stores a gap before the log is extended past it, after which it could no longer be detected. */
+  async #reportDeleted(endOffset: number, sourceStartOffset: number): Promise<void> {
+    if (endOffset >= sourceStartOffset || sourceStartOffset <= this.#reportedOffset) return;
+    const { name, log, topicPartition } = this.partition;
+    // Records that were gone before the topic was mirrored are not a gap. A partition that was added later began at 0.
+    const initial = log.config.mirror?.startOffsets?.split(',');
+    if (initial === undefined && endOffset === 0) return;
+    const from = Math.max(endOffset, Number(initial?.[topicPartition.partition] ?? 0));
+    if (from >= sourceStartOffset) return;
+    await this.#storeGap(from, sourceStartOffset);
+    this.#reportedOffset = sourceStartOffset;
+    this.#logger.warn({ partition: name }, deletedBefore('mirrored', name, from, sourceStartOffset));
+  }
+
   /**
    * Handles offsets that the source deleted before they could be copied. The deleted range may have contained the
    * markers of transactions that are still open in the local log. Those transactions would block `read_committed`
    * consumers forever, so abort markers are written for them at offsets within the range.
    */
   #skipDeleted(from: number, to: number): BatchView[] {
-    if (from >= to || from === 0) return [];
-    const { name, log } = this.partition;
-    this.#logger.warn(
-      { partition: name },
-      `the source deleted offsets ${from} to ${to - 1} of ${name} before they were mirrored`,
-    );
+    if (from >= to) return [];
+    const { log } = this.partition;
     return allBatches(
       Buffer.concat(abortMarkers(log.producers.entries(), from, this.#clock.now()).slice(0, to - from)),
     );

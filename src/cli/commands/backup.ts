@@ -1,4 +1,5 @@
 /** Implements `samsa backup` and `samsa restore`. */
+
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';
@@ -13,6 +14,7 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { ExitCode } from '../exit-code.ts';
+import { printNotCopied } from './account.ts';
 import { printAcls } from './acl.ts';
 import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
 
@@ -33,16 +35,18 @@ export function backup(session: Session, flags: SharedFlags & { to: string; full
     const rows = topics.map(({ topic, partitions, newOffsets }) => ({ topic, partitions, 'new-offsets': newOffsets }));
     if (!output.isJson) output.table(rows, ['topic', 'partitions', 'new-offsets']);
     const schemas = hasSchemas ? ', schemas' : '';
-    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}${schemas}`;
+    const delayed = result.delayedMessages > 0 ? `, ${count(result.delayedMessages, 'delayed message')}` : '';
+    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}${delayed}${schemas}`;
     if (id === null) output.line(`would back up ${content}; nothing was changed (--dry-run)`);
     else output.line(`backup ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
+    printNotCopied(output, result);
   });
 }
 
 export function listBackups(session: Session, url: string): Promise<number> {
   return withStore(session, url, async (store) => {
-    const rows = (await list(store)).map((each) => ({ ...each }));
-    session.output.table(rows, ['id', 'time', 'topics', 'groups', 'bytes']);
+    const rows = (await list(store)).map(({ missedOffsets: missed, ...each }) => ({ ...each, missed }));
+    session.output.table(rows, ['id', 'time', 'topics', 'groups', 'bytes', 'missed']);
   });
 }
 
@@ -97,6 +101,8 @@ interface RestoreFlags extends SharedFlags {
   readonly allAcls?: boolean;
   readonly partialTransactions?: boolean;
   readonly partitions?: readonly string[];
+  readonly endOffset?: readonly string[];
+  readonly skipActiveGroups?: boolean;
 }
 
 export function restore(session: Session, flags: RestoreFlags): Promise<number> {
@@ -114,6 +120,8 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     replicationFactor,
     partialTransactions,
     partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
+    endOffsets: new Map(flags.endOffset?.map(endOffsetOf)),
+    skipActiveGroups: flags.skipActiveGroups,
     dryRun,
   };
   return withStore(session, flags.from, async (store, transfer) => {
@@ -121,7 +129,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
       if (!(failure instanceof DamagedObject)) throw failure;
       const advice =
         'Run samsa backup verify to list all damaged objects. To restore without them, use --topics or --backup, ' +
-        'or --no-history if they belong to __consumer_offsets or __transaction_state';
+        'or --no-history if they belong to __consumer_offsets, __transaction_state or __scheduled_messages';
       throw new BackupError(`${failure.message}. ${advice}`, { cause: failure });
     });
     const { backupId, topics, groups, acls, schemaRecords, warnings } = result;
@@ -133,10 +141,12 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
       count(topics.length, 'topic'),
       count(groups.length, 'group'),
       count(acls, 'ACL'),
+      ...(result.delayedMessages > 0 ? [count(result.delayedMessages, 'delayed message')] : []),
       count(schemaRecords, 'schema record'),
     ];
     const origin = backupId === null ? 'tiered storage' : `backup ${backupId}`;
     output.line(`${dryRun ? 'would restore' : 'restored'} ${content.join(', ')} from ${origin}`);
+    printNotCopied(output, result);
   });
 }
 
@@ -187,6 +197,12 @@ function partitionCountOf(text: string): [topic: string, count: number] {
   const [topic, digits] = parseAssignment(text);
   if (/^[1-9]\d{0,4}$/.test(digits)) return [topic, Number(digits)];
   throw new UsageError(`--partitions must be a topic and a count, such as orders=6, not '${text}'`);
+}
+
+function endOffsetOf(text: string): [partition: string, offset: number] {
+  const [partition, digits] = parseAssignment(text);
+  if (/-\d+$/.test(partition) && /^\d{1,15}$/.test(digits)) return [partition, Number(digits)];
+  throw new UsageError(`--end-offset must be a partition and an offset, such as orders-0=100, not '${text}'`);
 }
 
 function timeOf(flag: string, text: string | undefined): number | undefined {

@@ -337,6 +337,11 @@ function addMirrorCommands(program: Command, run: Run): void {
       'give up if the mirror has not caught up by then: seconds, or a duration such as 5m',
       (text) => integer(plainValue('timeout.seconds', text)),
     )
+    .option(
+      '--idle <time>',
+      'how long the source must receive nothing: seconds, or a duration (default: twice its longest recent pause)',
+      (text) => integer(plainValue('idle.seconds', text)),
+    )
     .action(run((actions) => actions.promoteMirror));
   withDryRun(withClientOptions(mirror.command('stop')))
     .description('stop copying, and leave the topics read-only')
@@ -377,6 +382,7 @@ function addBackupCommands(program: Command, run: Run): void {
     .description('restore topics at their original offsets, from backups or a tiered storage bucket')
     .requiredOption('--from <location>', location)
     .option('--at <time>', 'restore to this point in time: a date, or 5m for five minutes ago')
+    .option('--end-offset <partition=n>', 'end a partition before this offset, such as orders-0=100', collect)
     .option('--backup <id>', 'use this backup (default: the latest, or the one that covers --at)')
     .option(...topics)
     .option('--rename <old=new>', 'restore a topic under another name', collect)
@@ -384,7 +390,8 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
     .option('--no-schemas', 'leave the schema registry as it is')
     .option('--all-acls', 'also restore the ACLs that reach beyond the restored topics and groups')
-    .option('--no-history', 'skip the group and transaction history, if it is damaged')
+    .option('--no-history', 'skip the group and transaction history and delayed messages, if they are damaged')
+    .option('--skip-active-groups', 'restore even though groups with members will not get their offsets')
     .option(...SCHEMAS_TOPIC)
     .option(
       '--partitions <topic=n>',

@@ -2,6 +2,7 @@
  * `samsa mirror`: copies topics from another cluster, preserving their offsets, and promotes the copies to writable
  * topics.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { count } from '../../admin/health/finding.ts';
 import { type MirrorDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
@@ -9,6 +10,7 @@ import { describeMirrors, type MirrorStatus } from '../../admin/mirror/mirror-st
 import * as mirrors from '../../admin/mirror/mirrors.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import { printNotCopied } from './account.ts';
 import { rateOf } from './cluster/balance.ts';
 import type { Output } from './output.ts';
 import { portableProperties, type Session, UsageError } from './session.ts';
@@ -39,11 +41,11 @@ export async function startMirror({ cluster, output }: Session, name: string, fl
     bytesPerSecond: throttle === undefined ? null : rateOf({ throttle }),
   };
   const source = flags.check ? new Cluster(sourceConfig(definition), cluster.ports) : undefined;
-  const { topics, warnings } = await mirrors
+  const { topics, warnings, notCopied } = await mirrors
     .startMirror(cluster, name, definition, { source, dryRun })
     .finally(() => source?.close());
   const rows = topics?.map(({ name: topic, partitions }) => ({ topic, partitions })) ?? null;
-  output.json({ mirror: name, source: from, topics: rows, warnings, dryRun });
+  output.json({ mirror: name, source: from, topics: rows, warnings, notCopied, dryRun });
   if (output.isJson) return;
   if (rows?.length === 0) output.line('no topics in the source cluster match yet');
   else if (rows !== null) output.table(rows, ['topic', 'partitions']);
@@ -51,6 +53,7 @@ export async function startMirror({ cluster, output }: Session, name: string, fl
   output.line(
     dryRun ? `would start mirror ${name}` : `started mirror ${name}; follow it with \`samsa mirror status ${name}\``,
   );
+  printNotCopied(output, { notCopied });
 }
 
 export async function mirrorStatus({ cluster, output }: Session, name: string | undefined): Promise<void> {
@@ -79,7 +82,8 @@ function printStatus(output: Output, status: MirrorStatus): void {
       topicState === 'failed' ? { status: 'problem', text: problem, advice } : { status: 'warning', text: problem },
     );
   }
-  for (const text of [...problems, ...notes]) output.finding({ status: 'warning', text });
+  for (const text of [...problems, ...topics.flatMap(({ missed }) => missed ?? []), ...notes])
+    output.finding({ status: 'warning', text });
   if (waitingFor !== null) output.line(`the promotion is waiting for ${waitingFor}`);
 }
 
@@ -100,6 +104,7 @@ interface PromoteFlags {
   readonly force?: boolean;
   readonly dryRun?: boolean;
   readonly timeout?: number;
+  readonly idle?: number;
 }
 
 export async function promoteMirror(session: Session, name: string, flags: PromoteFlags): Promise<void> {
@@ -127,13 +132,20 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   };
   const timer = timeout === undefined ? undefined : cluster.ports.clock.after(1000 * timeout, () => late.abort());
   try {
-    const topics = await mirrors
-      .promoteMirror(cluster, name, { force, dryRun, signal, onProgress })
+    const idleMs = flags.idle === undefined ? undefined : 1000 * flags.idle;
+    const { topics, copied, notCopied } = await mirrors
+      .promoteMirror(cluster, name, { force, idleMs, dryRun, signal, onProgress })
       .finally(() => bar.clear());
-    output.json({ mirror: name, topics, warnings, dryRun });
+    output.json({ mirror: name, topics, copied, warnings, notCopied, dryRun });
     output.line(
       `${dryRun ? 'would promote' : 'promoted'} mirror ${name}, making ${count(topics.length, 'topic')} writable`,
     );
+    if (copied !== null) {
+      const { groups, acls, subjects, delayedMessages } = copied;
+      const counts = [count(groups, 'group'), count(acls, 'ACL'), count(subjects, 'schema subject')];
+      output.line(`also copied: ${counts.join(', ')}, ${count(delayedMessages, 'delayed message')}`);
+    }
+    printNotCopied(output, { notCopied });
   } catch (cause) {
     if (!signal.aborted) throw cause;
     const advice = `Check it with \`samsa mirror status ${name}\`, or use --force if the source is gone`;

@@ -19,6 +19,10 @@ export const MIRROR_TOPIC_KEYS = {
   stopping: `${PREFIX}stopping`,
   /** The error that caused mirroring of this topic to stop permanently. */
   error: `${PREFIX}error`,
+  /** The source's log start offsets when the topic was created, in partition order and separated by commas. */
+  startOffsets: `${PREFIX}start.offsets`,
+  /** The offsets that the source deleted before they were copied, as `PARTITION:START-END`, separated by commas. */
+  gaps: `${PREFIX}gaps`,
 } as const;
 
 /**
@@ -46,6 +50,8 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
     source: configs.get(MIRROR_TOPIC_KEYS.source) ?? '',
     isStopping: configs.has(MIRROR_TOPIC_KEYS.stopping),
     error: configs.get(MIRROR_TOPIC_KEYS.error) ?? null,
+    startOffsets: configs.get(MIRROR_TOPIC_KEYS.startOffsets),
+    gaps: configs.get(MIRROR_TOPIC_KEYS.gaps),
   };
 }
 
@@ -56,10 +62,16 @@ export const MIRROR_NAME = /^[\w-]{1,64}$/;
 /**
  * The cluster-wide broker configs that describe a mirror (ADR 0094). They are not in the config catalogue, so
  * DescribeConfigs treats them as sensitive and never returns their values. Setting `promoting` requests a promotion;
- * once `stopping` is set, the promotion can no longer be cancelled.
+ * its value may be the required idle time in milliseconds. Once `stopping` is set, the promotion can no longer be
+ * cancelled; its value is the coordinator's decision as JSON, or `true` for a forced promotion.
  */
 export const MIRROR_FIELDS = ['definition', 'promoting', 'stopping'] as const;
 export type MirrorField = (typeof MIRROR_FIELDS)[number];
+
+/** The prefix of the numbered cluster-wide broker configs that list what a mirror has created (ADR 0132). */
+export function ledgerPrefix(mirror: string): string {
+  return `${PREFIX}${mirror}.ledger.`;
+}
 
 export function mirrorKey(mirror: string, field: MirrorField): string {
   return `${PREFIX}${mirror}.${field}`;

@@ -495,6 +495,20 @@ test('listing fails for a location that is not a backup archive', async () => {
   });
 });
 
+test('a backup and a restore print what they have not copied, and a restore can end at an offset', async () => {
+  const { broker, run, read } = await startNode({ topics: { orders: 1, audit: 1 } });
+  const directory = temporaryDirectory();
+  await broker.produce('orders', [{ value: 'a' }, { value: 'b' }, { value: 'c', delayMs: 3_600_000 }]);
+  expect((await run('backup', '--to', directory, '--topics', 'orders')).stdout).toMatch(
+    /1 delayed message;.*\nnot copied:\n {2}- --topics does not select audit\n/,
+  );
+  const restoring = ['restore', '--from', directory, '--rename', 'orders=copy', '--end-offset'];
+  expect((await run(...restoring, 'orders=1')).stderr).toContain('such as orders-0=100');
+  expect((await run(...restoring, 'orders-0=3')).stderr).toContain('must be from 0 to 2');
+  expect((await run(...restoring, 'orders-0=1')).stdout).toMatch(/1 delayed message, .*\nnot copied:\n/);
+  expect(await read('copy')).toEqual(['0:0:a']);
+});
+
 test('a backup reports schemas separately from its topics', async () => {
   const { cluster, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();

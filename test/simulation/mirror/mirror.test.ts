@@ -109,7 +109,7 @@ describe('a mirror', () => {
       ...{ lag: 0, problems: [], notes: ['the source has deleted 1 topic that this cluster still has: orders'] },
       topics: [{ problem: null }],
     });
-    expect(await world.finish(promoteMirror(destination, 'old'))).toEqual(['orders']);
+    expect((await world.finish(promoteMirror(destination, 'old'))).topics).toEqual(['orders']);
     expect([log().logEndOffset, log().config.mirror]).toEqual([2, null]);
   });
 
@@ -153,7 +153,7 @@ describe('a mirror', () => {
     );
     await expect(world.finish(promoteMirror(destination, 'old'))).rejects.toThrow('use --force');
     world.machines[0]!.kill();
-    expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual(['orders']);
+    expect((await world.finish(promoteMirror(destination, 'old', { force: true }))).topics).toEqual(['orders']);
     expect([log().logEndOffset, log().config.mirror]).toEqual([2, null]);
   });
 
@@ -242,7 +242,7 @@ it.each<Record<string, string>>([
   await world.run(1000);
   const { problems } = await world.finish(describeMirror(destination, 'old'));
   expect(problems).toEqual([expect.stringContaining('broker 4 cannot run the mirror: without an authorizer')]);
-  expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual([]);
+  expect((await world.finish(promoteMirror(destination, 'old', { force: true }))).topics).toEqual([]);
 });
 
 it('a mirror preserves the offset gaps of a compacted topic', async () => {

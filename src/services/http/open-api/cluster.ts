@@ -117,6 +117,7 @@ export const mirrorList = objectOf({
       state: { type: 'string', enum: ['mirroring', 'paused', 'stopping', 'failed'] },
       lag,
       problem: { type: ['string', 'null'] },
+      missed: { type: ['string', 'null'], description: 'The records that the source deleted before they were copied' },
     }),
   }),
 });

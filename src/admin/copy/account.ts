@@ -1,0 +1,46 @@
+/** Every backup, restore, mirror and promotion ends with an account of what it did not copy, and why (ADR 0133). */
+
+export class Account {
+  readonly #warnings = new Set<string>();
+  readonly #notCopied = new Set<string>();
+
+  /** Adds something that needs the operator's attention, although nothing is missing from the copy. */
+  readonly warn = (warning: string): void => void this.#warnings.add(warning);
+
+  /** Adds something that is unexpectedly missing from the copy. The sentence names it, and gives the reason. */
+  readonly omit = (sentence: string): void => {
+    this.#warnings.add(sentence);
+    this.#notCopied.add(sentence);
+  };
+
+  /** Like `omit`, for something that is left out by design or on request. It causes no warning. */
+  readonly note = (sentence: string): void => void this.#notCopied.add(sentence);
+
+  get result(): AccountResult {
+    return { warnings: [...this.#warnings], notCopied: [...this.#notCopied] };
+  }
+}
+
+export interface AccountResult {
+  readonly warnings: readonly string[];
+  /** One sentence for each thing that was not copied, with the reason. */
+  readonly notCopied: readonly string[];
+}
+
+const MAX_NAMED = 5;
+
+/** Lists the first few names, such as `a, b, c, d, e and 3 more`. */
+export function someOf(names: Iterable<string>): string {
+  const all = [...names];
+  return all.slice(0, MAX_NAMED).join(', ') + (all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : '');
+}
+
+/** The sentence for offsets that retention or DeleteRecords removed first. `endOffset` is exclusive. */
+export function deletedBefore(
+  how: 'backed up' | 'mirrored',
+  partition: string,
+  startOffset: number,
+  endOffset: number,
+) {
+  return `offsets ${startOffset} to ${endOffset - 1} of ${partition} were deleted before they were ${how}`;
+}

@@ -1,0 +1,186 @@
+/**
+ * Copies pending delayed messages by replaying a partition of __scheduled_messages up to a cut (ADR 0130). The target
+ * partitions are cut later, so a message that is pending at the cut may also be among the copied records. The
+ * scheduler logs the producer ID and sequence number of each delivery first, which identifies such a message.
+ */
+import { codec } from '../../../protocol/codec.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { BatchView, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { controlType } from '../../../protocol/records/control.ts';
+import { deliveryKey, deliveryValue, messageKey, SchedulerRecordType } from '../../../protocol/scheduler-log.ts';
+import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
+import { inlineRecords } from '../../common/records/inline.ts';
+import { sendMirrorOperation } from '../mirror/partition-writer.ts';
+
+/** The limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
+const MAX_PENDING = 2 ** 21;
+/** A delivery has at most 500 messages. */
+const MAX_DELIVERY_BYTES = 8 * 1024;
+const REQUEST_BYTES = 512 * 1024;
+const RECORD_OVERHEAD_BYTES = 128;
+/** A key or value starts with an int16. */
+const PREFIX_BYTES = 2;
+
+/** One partition of the source's __scheduled_messages. */
+export interface SchedulerLog {
+  /** Yields the batches in order, including those after the cut. */
+  read(): AsyncIterable<readonly BatchView[]>;
+  isBeforeCut(batch: BatchView): boolean;
+}
+
+/** A partition of the source, as the scheduler identifies it. */
+interface Target {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface Delivery {
+  readonly producerId: number;
+  readonly baseSequence: number;
+}
+
+export interface CopyOfTarget {
+  /** The mirror partition that receives the target's messages. */
+  readonly place: TopicPartition;
+  /** Whether the copied records include the batch of a delivery. */
+  has(delivery: Delivery): boolean | Promise<boolean>;
+}
+
+/** The copied partitions, by the `partitionKey` of their originals. */
+export type Copies = ReadonlyMap<string, CopyOfTarget>;
+
+/** Whether a producer's batch at `baseSequence` is not newer than one at `lastSequence`. Sequences wrap at 2^31. */
+export function isAtOrBefore(baseSequence: number, lastSequence: number | undefined): boolean {
+  return lastSequence !== undefined && (lastSequence - baseSequence) << 1 >= 0;
+}
+
+/** Returns the sorted offsets of the records that hold the pending messages of the copied partitions. */
+export async function findPending(log: SchedulerLog, copies: Copies): Promise<Float64Array> {
+  const pending = new Map<IntegerKey, number>();
+  const uncommitted = new Map<IntegerKey, (readonly [id: IntegerKey, offset: number])[]>();
+  const inDoubt = new Map<IntegerKey, Delivery & { readonly copy: CopyOfTarget }>();
+  let uncommittedCount = 0;
+  const addDelivery = (key: Buffer, value: Buffer): void => {
+    const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(new Reader(key, PREFIX_BYTES))));
+    if (copy === undefined || value.length > MAX_DELIVERY_BYTES) return;
+    const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(new Reader(value, PREFIX_BYTES));
+    const delivery = { producerId, baseSequence, copy };
+    for (const id of ids.map(integerKey)) if (pending.has(id)) inDoubt.set(id, delivery);
+  };
+  const addMessage = (batch: BatchView, { key, value, offset }: Record): void => {
+    const id = integerKey(codec(messageKey, 0).decode(new Reader(key!, PREFIX_BYTES)).id);
+    if (value === null) {
+      pending.delete(id);
+      inDoubt.delete(id);
+    } else if (copies.has(partitionKey(targetOf(value)))) {
+      if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany();
+      if (!batch.isTransactional) return void pending.set(id, offset);
+      getOrInsert(uncommitted, integerKey(batch.producerId), () => []).push([id, offset]);
+      uncommittedCount++;
+    }
+  };
+  const endTransaction = (batch: BatchView, marker: Record): void => {
+    const messages = uncommitted.get(integerKey(batch.producerId)) ?? [];
+    uncommitted.delete(integerKey(batch.producerId));
+    uncommittedCount -= messages.length;
+    if (controlType(marker) === 'commit') for (const [id, offset] of messages) pending.set(id, offset);
+  };
+  for await (const chunk of log.read()) {
+    for (const batch of chunk) {
+      const isBeforeCut = log.isBeforeCut(batch);
+      for (const record of inlineRecords(batch)) {
+        if (batch.isControl) {
+          if (isBeforeCut) endTransaction(batch, record);
+        } else if (typeOf(record) === SchedulerRecordType.MESSAGE) {
+          if (isBeforeCut) addMessage(batch, record);
+        } else if (typeOf(record) === SchedulerRecordType.DELIVERY && record.value !== null) {
+          addDelivery(record.key!, record.value);
+        }
+      }
+    }
+  }
+  for (const [id, delivery] of inDoubt) if (await delivery.copy.has(delivery)) pending.delete(id);
+  return Float64Array.from(pending.values()).sort();
+}
+
+function tooMany(): KafkaError {
+  return new KafkaError(
+    'POLICY_VIOLATION',
+    `cannot copy over ${MAX_PENDING} delayed messages of one scheduler partition`,
+  );
+}
+
+/**
+ * Schedules messages in the mirror partitions, in their original order. It is safe to repeat until the promotion.
+ * Resolves with the number of messages, which is lower than requested if the source has compacted some away.
+ * @param offsets the result of `findPending`
+ */
+export async function copyPending(
+  cluster: Cluster,
+  log: SchedulerLog,
+  copies: Copies,
+  offsets: Float64Array,
+): Promise<number> {
+  let [next, copied] = [0, 0];
+  const send = async (place: TopicPartition, records: readonly NewRecord[]): Promise<void> => {
+    await cluster.retrying(() => sendMirrorOperation(cluster, place, 'schedule', buildBatch(records)));
+    copied += records.length;
+  };
+  for await (const chunk of offsets.length === 0 ? [] : log.read()) {
+    const requests = new Map<TopicPartition, { records: NewRecord[]; bytes: number }>();
+    for (const batch of chunk) {
+      while (offsets[next]! < batch.baseOffset) next++;
+      if (batch.isControl || !(offsets[next]! < batch.nextOffset)) continue;
+      for (const { offset, key, value } of inlineRecords(batch)) {
+        while (offsets[next]! < offset) next++;
+        const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
+        if (!place) continue;
+        const request = getOrInsert(requests, place, () => ({ records: [], bytes: 0 }));
+        request.records.push({ timestamp: 0, key, value });
+        request.bytes += RECORD_OVERHEAD_BYTES + value.length;
+        if (request.bytes < REQUEST_BYTES) continue;
+        requests.delete(place);
+        await send(place, request.records);
+      }
+    }
+    for (const [place, { records }] of requests) await send(place, records);
+  }
+  return copied;
+}
+
+/**
+ * Replaces the messages for topics other than `topicIds` with tombstones, so that a backup of some topics does not
+ * expose the payloads of the others.
+ */
+export function withMessagesOf(topicIds: ReadonlySet<string>, batch: BatchView): BatchView {
+  const isForeign = (record: Record): boolean =>
+    typeOf(record) === SchedulerRecordType.MESSAGE &&
+    record.value !== null &&
+    !topicIds.has(targetOf(record.value).topicId);
+  const all = batch.isControl ? [] : [...inlineRecords(batch)];
+  if (!all.some(isForeign)) return batch;
+  const { baseOffset, lastOffset, producerId, producerEpoch, baseSequence, isTransactional } = batch;
+  const kept = all.map((record) => ({
+    ...record,
+    offsetDelta: record.offset - baseOffset,
+    value: isForeign(record) ? null : record.value,
+  }));
+  const { partitionLeaderEpoch } = batch;
+  const header = { baseOffset, producerId, producerEpoch, baseSequence, isTransactional, partitionLeaderEpoch };
+  return new BatchView(buildBatch(kept, { ...header, lastOffsetDelta: lastOffset - baseOffset }));
+}
+
+function typeOf({ key }: Record): number | undefined {
+  return key !== null && key.length >= PREFIX_BYTES ? key.readInt16BE(0) : undefined;
+}
+
+/** Reads the first two fields of a `messageValue`, without decoding its payload. */
+function targetOf(value: Buffer): Target {
+  const reader = new Reader(value, PREFIX_BYTES);
+  return { topicId: reader.uuid(), partition: reader.int32() };
+}

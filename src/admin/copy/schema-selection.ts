@@ -1,0 +1,154 @@
+/** Chooses the schema registry records that a mirror or restore may apply to another registry (ADR 0132). */
+
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
+import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { someOf } from './account.ts';
+
+export interface SchemaScope {
+  /** Whether a topic is copied. Undefined if all topics are. */
+  readonly selectsTopic: ((topic: string) => boolean) | undefined;
+  /** Whether a subject that the destination already has came from this source. */
+  readonly isCopy: (subject: string) => boolean;
+  /** Whether the global mode is copied too. A source is often made read-only for a migration. */
+  readonly copiesMode: boolean;
+}
+
+export interface SchemaSelection {
+  readonly records: readonly SchemaRecord[];
+  /** The subjects that follow the source completely, including its deletions. */
+  readonly subjects: readonly string[];
+  /** One sentence for each kind of record that is left out. */
+  readonly notCopied: readonly string[];
+}
+
+interface Entry {
+  readonly record: SchemaRecord;
+  readonly type: unknown;
+  /** The subject, or null if the record applies to a whole context or registry. */
+  readonly subject: string | null;
+  readonly version: number;
+  readonly isLive: boolean;
+  readonly id: unknown;
+  readonly references: readonly string[];
+}
+
+/** These record types only reserve schema IDs and context names. */
+const HARMLESS_TYPES: readonly unknown[] = ['NOOP', 'CONTEXT'];
+const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
+
+export function selectSchemas(
+  source: readonly SchemaRecord[],
+  destination: readonly SchemaRecord[],
+  { selectsTopic, isCopy, copiesMode }: SchemaScope,
+): SchemaSelection {
+  const entries = source.flatMap(entryOf);
+  const latest = byKey(entries);
+  const local = byKey(destination.flatMap(entryOf));
+  const own = new Set<string>();
+  for (const { type, subject, record } of local.values()) {
+    if (type === 'SCHEMA' && subject !== null && record.value !== null && !isCopy(subject)) own.add(subject);
+  }
+  const selected = selectedSubjects(entries, selectsTopic);
+  const deletedUpTo = new Map<string | null, number>();
+  for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
+  const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const skipped = new Set<string>();
+  for (const [key, { type, subject, version, isLive, id, record }] of latest) {
+    const current = local.get(key);
+    const skip = (names: Set<string>, name: string): void => {
+      skipped.add(key);
+      if (record.value !== (current?.record.value ?? null)) names.add(name);
+    };
+    if (HARMLESS_TYPES.includes(type)) continue;
+    if (subject === null) {
+      const isAllowed = selectsTopic === undefined && own.size === 0 && (type !== 'MODE' || copiesMode);
+      if (!isAllowed) skip(settings, type === 'MODE' ? 'mode' : 'settings');
+    } else if (!selected.has(subject)) {
+      skip(unselected, subject);
+    } else if (own.has(subject)) {
+      // Only add versions to such a subject. A version that conflicts is kept, so that `addSchemas` reports it.
+      const isWanted = type === 'SCHEMA' && isLive && !(version <= deletedUpTo.get(subject)!);
+      if (!isWanted || (current?.id === id && current?.isLive === false)) skip(protectedSubjects, subject);
+    }
+  }
+  const sentences = [
+    [unselected, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
+    [
+      protectedSubjects,
+      `the source's deletions and settings are not applied to this cluster's own subjects: ${someOf(protectedSubjects)}`,
+    ],
+    [
+      settings,
+      `the schema registry keeps its global ${[...settings].join(' and ')}, because other subjects depend on that`,
+    ],
+  ] as const;
+  return {
+    records: entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)),
+    subjects: [...selected].filter((subject) => !own.has(subject)),
+    notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
+  };
+}
+
+/**
+ * Returns all subjects except those named after an unselected topic, unless a selected subject refers to them. Any topic
+ * may use a subject that is named after a record, or has a custom name.
+ */
+function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['selectsTopic']): Set<string> {
+  const references = new Map<string, string[]>();
+  for (const entry of entries) {
+    if (entry.subject === null) continue;
+    const known = getOrInsert(references, entry.subject, () => []);
+    for (const reference of entry.references) known.push(reference);
+  }
+  const isSelected = (subject: string): boolean => {
+    const name = QUALIFIED.exec(subject)?.[2] ?? subject;
+    const [topic, suffix] = [name.slice(0, name.lastIndexOf('-')), name.slice(name.lastIndexOf('-') + 1)];
+    // Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name.
+    const isOfTopic = name.includes('-') && (suffix === 'key' || suffix === 'value' || suffix.includes('.'));
+    return selectsTopic === undefined || !isOfTopic || selectsTopic(topic);
+  };
+  const selected = new Set([...references.keys()].filter(isSelected));
+  // The loop also visits the subjects that it adds.
+  for (const subject of selected) {
+    for (const reference of references.get(subject)!) if (references.has(reference)) selected.add(reference);
+  }
+  return selected;
+}
+
+function byKey(entries: readonly Entry[]): Map<string, Entry> {
+  return new Map(entries.map((entry) => [entry.record.key, entry]));
+}
+
+/** Parses a record. Returns nothing for a malformed one, which schema registries skip too. */
+function entryOf(record: SchemaRecord): Entry[] {
+  try {
+    const key = Object(parseUntrustedJson(record.key));
+    const value = Object(record.value && parseUntrustedJson(record.value));
+    const subject = subjectOf(key.subject, '.');
+    const context = QUALIFIED.exec(subject ?? '')?.[1] ?? '.';
+    const references: unknown[] = Array.isArray(value.references) ? value.references : [];
+    return [
+      {
+        record,
+        type: key.keytype,
+        subject,
+        version: Number(key.version ?? value.version),
+        isLive: record.value !== null && value.deleted !== true,
+        id: value.id,
+        references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
+      },
+    ];
+  } catch {
+    return [];
+  }
+}
+
+/** Returns the name under which the registry stores a subject, or null if the text names a whole context. */
+function subjectOf(text: unknown, defaultContext: string): string | null {
+  if (typeof text !== 'string' || text.length > MAX_KEY_LENGTH) return null;
+  const [, context = defaultContext, name = text] = QUALIFIED.exec(text) ?? [];
+  if (name === '' || context === '*') return null;
+  return context === '.' ? name : `:${context}:${name}`;
+}

@@ -1,0 +1,190 @@
+/** Makes the offsets and configs of mirrored groups equal to those in the source (ADR 0132). */
+import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
+import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
+import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs } from '../../client/configs.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { committedOffsets } from '../../client/groups/committed-offsets.ts';
+import { findGroup, listGroups } from '../../client/groups/groups.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
+import { consumedTopics } from '../../client/share/share-offsets.ts';
+import { someOf } from '../copy/account.ts';
+import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
+import { clampedTo, type GroupOffset, readGroupOffsets, writeGroupOffsets } from '../copy/group-offsets.ts';
+import type { Ledger } from './ledger.ts';
+
+/** The epoch of a share group that no member has ever joined. */
+const NEW_GROUP_EPOCH = 1;
+
+interface GroupSync {
+  readonly source: Cluster;
+  readonly destination: Cluster;
+  readonly ledger: Ledger;
+  /** The topics that are being copied, and all of the destination's topics that belong to the mirror. */
+  readonly topics: ReadonlySet<string>;
+  readonly ownTopics: ReadonlySet<string>;
+  readonly localTopics: ReadonlySet<string>;
+  /** Whether the source has a topic of this name that the mirror does not select. */
+  readonly isLeftOut: (topic: string) => boolean;
+  /** Receives a sentence for each thing that is not copied. */
+  readonly notes: string[];
+}
+
+/**
+ * Copies group configs and offsets. A copied offset never points past the mirrored records.
+ * @returns the groups that belong to the mirror, excluding those that also consume other topics in this cluster
+ */
+export async function syncGroups(sync: GroupSync): Promise<string[]> {
+  const { source, destination, ledger, topics, notes } = sync;
+  const offsets = await readGroupOffsets(source, topics);
+  const localOffsets = await readGroupOffsets(destination, sync.localTopics);
+  const groups = new Set(offsets.map(({ group }) => group));
+  const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
+  // Configs come first, so that a queue never exists without its isolation level.
+  const configs = await syncConfigs(sync, groups, shared);
+  notes.push(...incompleteQueues(offsets, configs, sync.isLeftOut));
+  await deleteVanished(sync, offsets, localOffsets);
+
+  const local = new Map(localOffsets.map((each) => [offsetKey(each), each]));
+  const partitions = new Map<string, TopicPartition>(offsets.map((each) => [partitionName(each), each]));
+  const ends = await listOffsetsOnce(destination, [...partitions.values()], LATEST_TIMESTAMP);
+  const different = offsets.flatMap((original) => {
+    const endOffset = ends.found.get(partitionName(original));
+    const wanted = endOffset === undefined ? undefined : clampedTo(endOffset, original);
+    return wanted === undefined || isSame(wanted, local.get(offsetKey(wanted))) ? [] : [wanted];
+  });
+  const isAhead = (wanted: GroupOffset): boolean => wanted.offset > (local.get(offsetKey(wanted))?.offset ?? -1);
+  const used = await groupsUsedIn(
+    destination,
+    new Set(different.filter((each) => !isAhead(each)).map(({ group }) => group)),
+  );
+  for (const group of used)
+    notes.push(`group ${group} has consumed in this cluster, so it is not rewound to its position in the source`);
+  const changes = different.filter((each) => isAhead(each) || !used.has(each.group));
+  await ledger.add((ledger.adopts ? offsets : changes).map(ledgerItem));
+  for (const { group, reason } of await writeGroupOffsets(destination, changes)) {
+    groups.delete(group);
+    notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
+  }
+  if (ends.failure !== undefined) throw ends.failure;
+  return [...groups].filter((group) => !shared.has(group));
+}
+
+/** Returns those of the groups that have ever had members in a cluster. The others were only given offsets. */
+async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Promise<Set<string>> {
+  const used = new Set<string>();
+  for (const { groupId, type, protocolType } of groups.size === 0 ? [] : await listGroups(cluster)) {
+    if (!groups.has(groupId)) continue;
+    const isUsed =
+      type === 'share' ? (await findGroup(cluster, groupId)).epoch !== NEW_GROUP_EPOCH : protocolType !== '';
+    if (isUsed) used.add(groupId);
+  }
+  return used;
+}
+
+/** Deletes the copies of a group's offsets in a topic if the source no longer has them. */
+async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], localOffsets: readonly GroupOffset[]) {
+  const { source, destination, ledger, topics } = sync;
+  const present = new Set(offsets.map(ledgerItem));
+  const unlisted = localOffsets
+    .filter((each) => topics.has(each.topic) && !present.has(ledgerItem(each)) && ledger.has(ledgerItem(each)))
+    .map((each) => [ledgerItem(each), each] as const);
+  const used = await groupsUsedIn(destination, new Set(unlisted.map(([, { group }]) => group)));
+  for (const [item, copies] of groupByTopic(unlisted)) {
+    const { group: groupId, topic, isShareGroup } = copies[0]!;
+    if (used.has(groupId) || (await mayHaveOffsets(source, copies[0]!))) continue;
+    const check = (response: { errorCode: number }): void => throwIfFailed(response, `group ${groupId}`);
+    const partitions = copies.map(({ partition: partitionIndex }) => ({ partitionIndex }));
+    await (isShareGroup
+      ? destination.toCoordinator(
+          groupId,
+          DELETE_SHARE_GROUP_OFFSETS,
+          { groupId, topics: [{ topicName: topic }] },
+          check,
+        )
+      : destination.toCoordinator(groupId, OFFSET_DELETE, { groupId, topics: [{ name: topic, partitions }] }, check));
+    await ledger.remove([item]);
+  }
+}
+
+/** Asks the group's coordinator, because a listing also omits groups that are hidden or whose broker is down. */
+async function mayHaveOffsets(source: Cluster, { group, topic, isShareGroup }: GroupOffset): Promise<boolean> {
+  try {
+    if (isShareGroup) return (await consumedTopics(source, group)).includes(topic);
+    return [...(await committedOffsets(source, group, null, { isStable: false })).values()].some(
+      (each) => each.topic === topic,
+    );
+  } catch (failure) {
+    if (isError(failure, 'GROUP_ID_NOT_FOUND')) return false;
+    if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) return true;
+    throw failure;
+  }
+}
+
+/**
+ * Copies the configs of groups, except those that this cluster has set itself, and returns the source's.
+ * @param shared the groups that also consume other topics. A config could send their records to a dead-letter topic
+ * of the source's choice.
+ */
+async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared: ReadonlySet<string>) {
+  const { source, destination, ledger, notes } = sync;
+  const found: GroupConfigs[] = [];
+  const hidden: string[] = [];
+  // Classic groups have no configs, and clusters that have only classic groups reject the request.
+  const listed = groups.size === 0 ? [] : (await listGroups(source)).filter(({ type }) => type !== 'classic');
+  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
+    try {
+      const configs = await configsOfGroup(source, group);
+      found.push({ group, configs });
+      const local = await configsOfGroup(destination, group);
+      const item = (name: string): string => JSON.stringify(['config', group, name]);
+      const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);
+      const mayChange = (name: string) => !shared.has(group) && (local[name] === undefined || ledger.has(item(name)));
+      const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
+      if (kept.length > 0)
+        notes.push(`group ${group} has its own topics or configs in this cluster, so it does not get ${someOf(kept)}`);
+      const changes = different.filter(mayChange).map((name) => ({
+        name,
+        value: configs[name] ?? null,
+        configOperation: configs[name] === undefined ? AlterConfigOp.DELETE : AlterConfigOp.SET,
+      }));
+      if (changes.length === 0) continue;
+      await ledger.add(changes.map(({ name }) => item(name)));
+      await alterConfigs(destination, { type: ConfigResourceType.GROUP, name: group }, changes);
+      await ledger.remove(changes.filter(({ value }) => value === null).map(({ name }) => item(name)));
+    } catch (failure) {
+      if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) hidden.push(group);
+      else if (!isError(failure, 'INVALID_CONFIG', 'INVALID_REQUEST')) throw failure;
+      else notes.push(`the configs of group ${group} are not copied: ${failure.message}`);
+    }
+  }
+  if (hidden.length > 0) {
+    notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
+  }
+  return found;
+}
+
+function isError(failure: unknown, ...errors: readonly KafkaError['error'][]): failure is KafkaError {
+  return failure instanceof KafkaError && errors.includes(failure.error);
+}
+
+function isSame(wanted: GroupOffset, current: GroupOffset | undefined): boolean {
+  const stateOf = ({ offset, metadata, states = [] }: GroupOffset): string =>
+    JSON.stringify([
+      offset,
+      metadata,
+      states.map((each) => [each.firstOffset, each.lastOffset, each.deliveryState, each.deliveryCount]),
+    ]);
+  return current !== undefined && stateOf(wanted) === stateOf(current);
+}
+
+function offsetKey(offset: GroupOffset): string {
+  return `${partitionName(offset)} ${offset.group}`;
+}
+
+function ledgerItem({ group, topic }: GroupOffset): string {
+  return JSON.stringify(['offsets', group, topic]);
+}

@@ -1,0 +1,89 @@
+/**
+ * Lists the ACLs, groups, configs and subjects that a mirror has created, so that it can tell them from this cluster's
+ * own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An entry is added before
+ * its item is created, and removed after the item is deleted.
+ */
+import { createHash } from 'node:crypto';
+import { AlterConfigOp } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import { ledgerPrefix } from '../../common/config/mirror-keys.ts';
+import { CLUSTER_DEFAULTS } from './definition.ts';
+
+/** 72 bits, so that a source cannot craft an item with the hash of one that this cluster owns. */
+const HASH_CHARS = 12;
+/** A config value has at most 32,767 bytes. */
+const HASHES_PER_CONFIG = 2000;
+const MAX_ENTRIES = 200_000;
+
+export class Ledger {
+  /**
+   * Whether the mirror was started by a version without a ledger. It then takes over whatever equals the source, which
+   * is what that version assumed.
+   */
+  adopts: boolean;
+  readonly #cluster: Cluster;
+  readonly #prefix: string;
+  #hashes: ReadonlySet<string>;
+  /** The value of each config; undefined if a failed write has left it unknown. */
+  #stored: (string | undefined)[] = [];
+
+  /** @param configs the cluster-wide broker configs */
+  constructor(cluster: Cluster, mirror: string, configs: ReadonlyMap<string, string>, hasTopics: boolean) {
+    this.#cluster = cluster;
+    this.#prefix = ledgerPrefix(mirror);
+    for (let at = 0; configs.has(this.#prefix + at); at++) this.#stored.push(configs.get(this.#prefix + at));
+    this.#hashes = new Set(
+      this.#stored.flatMap((value) => value!.split(',')).filter((hash) => hash.length === HASH_CHARS),
+    );
+    this.adopts = hasTopics && this.#stored.length === 0;
+  }
+
+  has(item: string): boolean {
+    return this.#hashes.has(hashOf(item));
+  }
+
+  /** Stores the ledger even if it is empty, which distinguishes a new mirror from one that `adopts`. */
+  async add(items: readonly string[]): Promise<void> {
+    const added = items.map(hashOf).filter((hash) => !this.#hashes.has(hash));
+    if (added.length === 0 && this.#stored[0] !== undefined) return;
+    if (this.#hashes.size + added.length > MAX_ENTRIES) {
+      throw new KafkaError('POLICY_VIOLATION', `a mirror copies at most ${MAX_ENTRIES} ACLs, groups and subjects`);
+    }
+    await this.#store([...new Set([...this.#hashes, ...added])]);
+  }
+
+  async remove(items: readonly string[]): Promise<void> {
+    const removed = new Set(items.map(hashOf));
+    if (removed.size > 0) await this.#store([...this.#hashes].filter((hash) => !removed.has(hash)));
+  }
+
+  async #store(hashes: readonly string[]): Promise<void> {
+    const length = Math.max(1, this.#stored.length, Math.ceil(hashes.length / HASHES_PER_CONFIG));
+    const values = Array.from(
+      { length },
+      (_, at) => hashes.slice(at * HASHES_PER_CONFIG, (at + 1) * HASHES_PER_CONFIG).join() || 'empty',
+    );
+    const changes = values.flatMap((value, at) =>
+      value === this.#stored[at] ? [] : [{ name: this.#prefix + at, value, configOperation: AlterConfigOp.SET }],
+    );
+    this.#stored = values.map(() => undefined);
+    await this.#cluster.retrying(() => alterConfigs(this.#cluster, CLUSTER_DEFAULTS, changes));
+    [this.#stored, this.#hashes] = [values, new Set(hashes)];
+  }
+}
+
+/** Deletes the ledger of a promoted mirror, whose copies now belong to this cluster. */
+export function deleteLedger(cluster: Cluster, mirror: string): Promise<void> {
+  return cluster.retrying(async () => {
+    const removals = (await describeConfigs(cluster, CLUSTER_DEFAULTS))
+      .filter(({ name }) => name.startsWith(ledgerPrefix(mirror)))
+      .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
+    if (removals.length > 0) await alterConfigs(cluster, CLUSTER_DEFAULTS, removals);
+  });
+}
+
+function hashOf(item: string): string {
+  return createHash('sha256').update(item).digest('base64url').slice(0, HASH_CHARS);
+}

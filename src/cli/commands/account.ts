@@ -1,0 +1,8 @@
+import type { AccountResult } from '../../admin/copy/account.ts';
+import type { Output } from './output.ts';
+
+/** Ends the output of a backup, restore, mirror or promotion with what it does not copy (ADR 0133). */
+export function printNotCopied(output: Output, { notCopied }: Pick<AccountResult, 'notCopied'>): void {
+  output.line('not copied:');
+  for (const sentence of notCopied) output.line(`  - ${sentence}`);
+}

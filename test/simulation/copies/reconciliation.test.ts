@@ -1,0 +1,149 @@
+/** A mirror makes its copies equal to the source whatever it missed, and leaves everything else alone. */
+
+import { expect, it } from 'vitest';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { deleteAcls } from '../../../src/admin/acls.ts';
+import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
+import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { deleteGroup } from '../../../src/client/groups/groups.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
+import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
+import { ensureTopic } from '../../../src/client/topics.ts';
+import { AUTHORIZER, type Site, Sites } from './sites.ts';
+
+const ORDERS = { topic: 'orders', partition: 0 };
+
+async function start() {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(AUTHORIZER), await world.open(AUTHORIZER)];
+  await world.finish(new Producer(old.cluster).send('orders', Array(100).fill({ value: 'a' })));
+  return { world, old, fresh };
+}
+
+function mayRead(principal: string, resourceType: number = ResourceType.TOPIC, resourceName = 'orders'): Acl {
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
+  return { ...rule, principal: `User:${principal}`, resourceType, resourceName, patternType: PatternType.LITERAL };
+}
+
+it.each(['restarts', 'has stopped the mirror'])(
+  'ACLs that are revoked and groups that are rewound or deleted while the destination %s follow the source',
+  async (outage) => {
+    const { world, old, fresh } = await start();
+    const commit = ({ cluster }: Site, group: string, offset: number) =>
+      world.finish(commitOffsets(cluster, group, [{ ...ORDERS, offset }]));
+    for (const group of ['billing', 'deleted']) await commit(old, group, 100);
+    const revoked = [mayRead('mallory'), mayRead('mallory', ResourceType.GROUP, 'billing'), mayRead('local')];
+    await world.finish(addAcls(old.cluster, [mayRead('alice'), ...revoked]));
+    await world.finish(addAcls(fresh.cluster, [mayRead('local')]));
+    await world.mirror(old, fresh);
+    await world.run(8000);
+    await world.finish(addAcls(fresh.cluster, [mayRead('added')]));
+    await commit(fresh, 'local', 7);
+    expect(await world.finish(readAcls(fresh.cluster))).toHaveLength(5);
+
+    if (outage === 'restarts') world.kill(fresh);
+    else await world.finish(stopMirror(fresh.cluster, 'old'));
+    const any = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
+    const filters = revoked.map(({ principal }) => ({
+      ...{ ...any, resourceNameFilter: null, hostFilter: null, principalFilter: principal },
+    }));
+    await world.finish(deleteAcls(old.cluster, filters));
+    await commit(old, 'billing', 20);
+    await world.finish(deleteGroup(old.cluster, 'deleted'));
+    await (outage === 'restarts' ? world.revive(fresh) : world.mirror(old, fresh));
+    await world.promote(fresh);
+
+    const principals = (await world.finish(readAcls(fresh.cluster)))!.map(({ principal }) => principal);
+    expect(principals.sort()).toEqual(['User:added', 'User:alice', 'User:local']);
+    const offsets = await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])));
+    expect(offsets.map(({ group, offset }) => `${group}=${offset}`).sort()).toEqual(['billing=20', 'local=7']);
+  },
+);
+
+it('a queue that has had workers in the destination is not rewound, and the account says so', async () => {
+  const { world, old, fresh } = await start();
+  await world.createQueue(old);
+  await world.finish(old.jobs.add('a'));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  expect(await world.work(fresh)).toEqual(['a']);
+  expect((await world.promote(fresh)).notCopied).toContainEqual(expect.stringMatching(/group jobs .*not rewound/));
+  expect(await world.work(fresh)).toEqual([]);
+});
+
+it("a source's queue changes nothing in a queue of the same name that consumes this cluster's own topic", async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(fresh.cluster, { name: 'jobs' }));
+  await world.work(fresh);
+  await world.finish(new Producer(old.cluster).send('samsa.retry.jobs', [{ value: '"injected"' }]));
+  const position = { ...ORDERS, group: 'jobs', offset: 0, metadata: '', isShareGroup: true };
+  await world.finish(writeGroupOffsets(old.cluster, [position]));
+  await world.finish(prepareQueue(old.cluster, 'jobs', { deadLetterTopic: 'dlq.leak' }, () => {}));
+  await world.mirror(old, fresh);
+  const { topics, notCopied } = await world.promote(fresh);
+  expect(topics).toEqual(['dlq.leak', 'orders']);
+  expect(Object.values(await world.finish(configsOfGroup(fresh.cluster, 'jobs')))).not.toContain('dlq.leak');
+  expect(notCopied.join()).toMatch(/samsa\.retry\.jobs is not copied.*group jobs has its own topics/);
+});
+
+const record = (key: object, value: object): SchemaRecord => ({
+  key: JSON.stringify(key),
+  value: JSON.stringify(value),
+});
+const schema = (subject: string, id: number, more = {}) =>
+  record({ keytype: 'SCHEMA', subject, version: 1, magic: 1 }, { subject, version: 1, id, schema: '"int"', ...more });
+const deletion = (subject: string) => record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, { subject, version: 1 });
+const GLOBAL_MODE = record({ keytype: 'MODE', magic: 0 }, { mode: 'READONLY' });
+const GLOBAL_CONFIG = record({ keytype: 'CONFIG', magic: 0 }, { compatibilityLevel: 'NONE' });
+
+async function register(world: Sites, { cluster }: Site, records: readonly SchemaRecord[]): Promise<void> {
+  await world.finish(createSchemasTopic(cluster, '_schemas'));
+  await world.finish(appendAt(cluster, { topic: '_schemas', partition: 0 }, 0, records));
+}
+
+it.each(['mirror', 'restore'])(
+  "a %s of some topics copies only their schemas, and keeps the destination's settings and subjects",
+  async (how) => {
+    const { world, old, fresh } = await start();
+    const wanted = [
+      schema('com.example.Order', 5),
+      schema('custom-name', 6),
+      schema('common-value', 2),
+      schema('orders-value', 3, { references: [{ name: 'c', subject: 'common-value', version: 1 }] }),
+    ];
+    const own = schema('orders-key', 1);
+    const others = [
+      own,
+      deletion('orders-key'),
+      schema('payroll-value', 4),
+      schema('payroll-com.example.Pay', 7),
+      GLOBAL_MODE,
+      GLOBAL_CONFIG,
+    ];
+    await register(world, old, [...wanted, ...others]);
+    await register(world, fresh, [own]);
+    const topics = ['orders'];
+    await (how === 'mirror' ? world.mirror(old, fresh, { topics }) : world.backUp(old));
+    const { notCopied } = await (how === 'mirror' ? world.promote(fresh) : world.restore(fresh, { topics }));
+    expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, ...wanted]);
+    for (const text of ['payroll-value', 'orders-key', 'global']) expect(notCopied.join()).toContain(text);
+  },
+);
+
+it('a mirror of all topics follows deletions of the subjects that it copied, but never the global mode', async () => {
+  const { world, old, fresh } = await start();
+  const copied = [schema('orders-value', 1), GLOBAL_CONFIG];
+  await register(world, old, [...copied, GLOBAL_MODE]);
+  await world.mirror(old, fresh);
+  await world.run(3000);
+  world.kill(fresh);
+  await world.finish(appendAt(old.cluster, { topic: '_schemas', partition: 0 }, 3, [deletion('orders-value')]));
+  await world.revive(fresh);
+  await world.promote(fresh);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([...copied, deletion('orders-value')]);
+});
