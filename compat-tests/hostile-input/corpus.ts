@@ -1,4 +1,5 @@
 export { decodeResponse } from '../../protocol/frames.ts';
+export { ARCHIVES, editBackup } from '../../test/fuzz/corpus/archives.ts';
 export { JSON_SHAPES, longName, PATTERNS, SCHEMAS } from '../../test/fuzz/corpus/hostile.ts';
 export { SOCKETS } from '../../test/fuzz/corpus/http.ts';
 export {
@@ -10,4 +11,5 @@ export {
   routesOf,
   validRequests,
 } from '../../test/fuzz/corpus/routes.ts';
+export { expandingBatch, SOURCES, startSource } from '../../test/fuzz/corpus/sources.ts';
 export { jsonVariants, requestVariants } from '../../test/fuzz/variants.ts';

@@ -13,6 +13,8 @@ import { importBundled } from '../support/bundle.mjs';
 const waitLimitMs = 250;
 /** This is the same memory limit that the fuzzers use; see test/README.md. */
 const memoryLimitMib = 1024;
+/** How much one attack on a feature may add to the memory of a new broker: 500 MB. */
+const growthLimitMib = 476;
 /**
  * The broker is restarted when its memory usage exceeds this value, so that earlier tests do not inflate the peak
  * measured for later ones.
@@ -31,9 +33,10 @@ await ensureBuilt();
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');
 const { httpRows } = await import('./http-rows.mjs');
+const { featureRows } = await import('./feature-rows.mjs');
 const corpus = await importBundled('compat-tests/hostile-input/corpus.ts', 'hostile-input');
 
-const all = [...kafkaRows(corpus), ...(await httpRows(corpus))];
+const all = [...kafkaRows(corpus), ...(await httpRows(corpus)), ...featureRows(corpus)];
 const rows = all.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 if (rows.length === 0) throw new Error(`no API or route contains ${words.join(' or ')}`);
 const table = [
@@ -45,6 +48,10 @@ let target;
 try {
   for (const row of rows) {
     const startMs = performance.now();
+    if (row.expected !== undefined) {
+      await target?.stop();
+      target = undefined;
+    }
     target ??= await startTarget();
     const { count, results, faults, isBroken } = await run(row);
     const cells = results.map(({ waitMs, cpuMs, peakMib, codes }) =>
@@ -75,6 +82,7 @@ async function run(row) {
   let count = 0;
   try {
     await target.measure();
+    const limitMib = row.expected === undefined ? memoryLimitMib : target.residentMib() + growthLimitMib;
     for await (const attack of row.attacks(target)) {
       if (!attack.name.includes(options.attack)) continue;
       count += 1;
@@ -87,7 +95,10 @@ async function run(row) {
         const report = `${attack.name}, as ${user}: waited ${Math.round(waitMs)} ms (CPU ${Math.round(cpuMs)} ms), ${Math.round(peakMib)} MiB, ${[...codes]}`;
         if (options.verbose) console.log(`# ${report}, in ${Math.round(performance.now() - startMs)} ms`);
         if (error !== undefined) throw new Error(`${report}: ${error}`);
-        if (!(waitMs < waitLimitMs && peakMib <= memoryLimitMib)) faults.push(report);
+        if (!(waitMs < waitLimitMs && peakMib <= limitMib)) faults.push(report);
+        if (row.expected !== undefined && user === users[1] && !codes.has(row.expected)) {
+          faults.push(`${report}: expected ${row.expected}`);
+        }
         const result = results[index];
         if (waitMs > result.waitMs) Object.assign(result, { waitMs, cpuMs });
         result.peakMib = Math.max(result.peakMib, peakMib);

@@ -100,7 +100,7 @@ function firstError(value) {
  * connection.
  * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
  */
-async function exchange(port, user, frames, stopBefore) {
+export async function exchange(port, user, frames, stopBefore) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   let isLate = false;
   socket.setNoDelay().setTimeout(responseTimeoutMs, () => {

@@ -64,7 +64,7 @@ export async function startTarget({ nodeArgs } = {}) {
     const memoryMib = (field) =>
       Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${broker.pid}/status`, 'utf8'))?.[1]) / 1024;
     return {
-      ...{ url: broker.url, log: broker.log, ports, clusterId, stop },
+      ...{ url: broker.url, log: broker.log, ports, clusterId, request, stop },
       residentMib: () => memoryMib('VmRSS'),
       /** The healthy client's worst latency and the broker's peak memory since the last call. */
       async measure() {

@@ -1,0 +1,141 @@
+/**
+ * Attacks on delayed messages, queues, mirrors and restores, in which a small input asks for much memory or storage.
+ * Each row gets a new broker, and must produce its `expected` outcome for the user with all permissions.
+ */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildBatch, errorName, messageNamed } from '../../dist/protocol/index.js';
+import { root } from '../../scripts/bootstrap.mjs';
+import { framed } from '../fairness/load.mjs';
+import { until } from '../support/scenarios.mjs';
+import { exchange } from './kafka-rows.mjs';
+import { password, users } from './target.mjs';
+
+const times = (length, make) => Array.from({ length }, (_, i) => make(i));
+const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('3600000') }];
+const zstd = (records) => buildBatch(records, { compression: 'zstd' });
+const recordOf = (fields) => ({ timestamp: Date.now(), key: null, value: null, ...fields });
+
+/** Runs the CLI, and resolves with its output whatever the exit code. */
+function samsa({ ports }, user, ...args) {
+  const sasl = [
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.mechanism=PLAIN',
+    `sasl.username=${user}`,
+    `sasl.password=${password}`,
+  ];
+  const options = ['-b', `127.0.0.1:${ports.broker}`, ...sasl.flatMap((each) => ['-X', each])];
+  return new Promise((resolve) => {
+    execFile(process.execPath, [join(root, 'dist/cli/main.js'), ...args, ...options], (_, out, err) =>
+      resolve(out + err),
+    );
+  });
+}
+
+export function featureRows(corpus) {
+  /** Sends one request for each list of batches, and resolves with the error names, and `throttled` if it was. */
+  const produce = async ({ ports }, user, name, requests) => {
+    const frames = requests.map((batches) => {
+      const topicData = [{ name, partitionData: batches.map((records) => ({ index: 0, records })) }];
+      return framed('Produce', 9, { acks: -1, timeoutMs: 60_000, topicData });
+    });
+    return (await exchange(ports.broker, user, frames)).flatMap((frame) => {
+      const { responses, throttleTimeMs } = corpus.decodeResponse(messageNamed('ProduceResponse'), 9, frame);
+      const errors = responses[0].partitionResponses.map(({ errorCode }) => errorName(errorCode));
+      return throttleTimeMs > 0 ? [...errors, 'throttled'] : errors;
+    });
+  };
+  /** `prepare` returns the function that sends the attack as a user. */
+  const row = (name, expected, prepare) => ({
+    name,
+    expected,
+    async *attacks(target) {
+      yield { name, send: await prepare(target, (await target.newScene()).name) };
+    },
+  });
+  const deadLetters = (name, expected, batches) =>
+    row(`dead letters: ${name}`, expected, async (target, topic) => {
+      const call = (user, path, body) =>
+        fetch(`${target.url}/queues/${topic}/${path}`, {
+          headers: { authorization: `Basic ${btoa(`${user}:${password}`)}`, 'content-type': 'application/json' },
+          ...(body && { method: 'POST', body: JSON.stringify(body) }),
+        });
+      await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
+      await samsa(target, users[1], 'topic', 'create', 'dlq.jobs.resolved');
+      await produce(
+        target,
+        users[1],
+        'dlq.jobs.resolved',
+        batches().map((batch) => [batch]),
+      );
+      return async (user) => {
+        const response = await call(user, 'dead-letters');
+        return [(await response.json()).error ?? response.status];
+      };
+    });
+
+  return [
+    row('delayed messages: 60 batches that expand to 16 MB', 'REQUEST_TIMED_OUT', (target, topic) => {
+      const batches = Array(60).fill(corpus.expandingBatch({ headers }));
+      return (user) => produce(target, user, topic, [batches]);
+    }),
+    row('delayed messages: 900 KB of zeros with a quota of 100 KB/s', 'throttled', async (target, topic) => {
+      await samsa(target, users[1], 'user', 'quota', '-u', users[1], 'producer_byte_rate=100000');
+      const batch = zstd([recordOf({ value: Buffer.alloc(900_000), headers })]);
+      return (user) => produce(target, user, topic, [[batch, batch]]);
+    }),
+    row('delayed messages: 4 million in two topics', 'POLICY_VIOLATION', (target, topic) => async (user) => {
+      const batch = zstd(Array(20_000).fill(recordOf({ headers })));
+      const codes = [];
+      for (let i = 0; i < 202; i++)
+        codes.push(...(await produce(target, user, i % 2 ? topic : `${topic}-b`, [[batch]])));
+      const other = await produce(target, 'node', topic, [[buildBatch([recordOf({ headers })])]]);
+      if (other[0] !== 'NONE') throw new Error(`another user got ${other}`);
+      return codes;
+    }),
+    deadLetters('5,000 resolved keys of 900 KB', 'MESSAGE_TOO_LARGE', () =>
+      Array(313).fill(zstd(times(16, (i) => recordOf({ key: Buffer.from(corpus.longName(i, 900_000)) })))),
+    ),
+    deadLetters('3,000 colliding resolved keys', 200, () =>
+      times(6, (at) => zstd(times(500, (i) => recordOf({ key: Buffer.from(corpus.longName(500 * at + i)) })))),
+    ),
+    ...Object.entries(corpus.SOURCES).map(([name, make]) =>
+      row(`mirror source: ${name}`, 'handled', (target) => async (user) => {
+        const { problem, ...content } = make();
+        const source = await corpus.startSource(content);
+        try {
+          const started = await samsa(target, user, 'mirror', 'start', 'm', '--from', source.address, '--no-check');
+          if (!started.includes('started mirror')) return ['refused'];
+          const isHandled = async () => {
+            if (problem !== null) return problem.test(await samsa(target, user, 'mirror', 'status', 'm', '--json'));
+            const topics = [{ name: 'data', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
+            const response = await target.request('ListOffsets', 7, { replicaId: -1, topics });
+            return response.topics[0].partitions[0].offset === source.endOf('data');
+          };
+          await until(`the mirror of ${name}`, isHandled, 120_000);
+          return ['handled'];
+        } finally {
+          source.close();
+        }
+      }),
+    ),
+    ...Object.entries(corpus.ARCHIVES).map(([name, { edit, error }]) =>
+      row(`archive: ${name}`, 'handled', (target, topic) => async (user) => {
+        const directory = mkdtempSync(join(tmpdir(), 'samsa-hostile-'));
+        try {
+          if (user !== users[1]) return ['not sent'];
+          await produce(target, user, topic, [[buildBatch([recordOf({})])]]);
+          await samsa(target, user, 'backup', '--to', directory, '--topics', topic);
+          await target.request('DeleteTopics', 5, { topicNames: [topic], timeoutMs: 30_000 });
+          corpus.editBackup(directory, edit);
+          const output = await samsa(target, user, 'restore', '--from', directory);
+          return [error.test(output) ? 'handled' : output];
+        } finally {
+          rmSync(directory, { recursive: true, force: true });
+        }
+      }),
+    ),
+  ];
+}
