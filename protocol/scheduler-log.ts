@@ -2,7 +2,7 @@
  * The records of __scheduled_messages that backups and mirrors read as well as the scheduler (ADR 0130). A key starts
  * with its record type, and a value with its version, both as int16.
  */
-import { array, bytes, type Fields, int32, int64, message, uuid } from './schema/table.ts';
+import { array, bytes, type Fields, int32, int64, message, string, uuid } from './schema/table.ts';
 
 export const SchedulerRecordType = { MESSAGE: 0, RECEIPTS: 1, DELIVERY: 2 } as const;
 
@@ -22,6 +22,8 @@ export const messageValue = schedulerSchema('ScheduledMessageValue', {
   headers: array('0', { key: bytes('0'), value: nullableBytes }),
   /** For a message that a restore or a mirror has copied, the ID that its producer was given. Otherwise −1. */
   originalId: int64('0', { tagged: '0+', tag: 0, default: -1 }),
+  /** The principal that scheduled the message, or its address if it was anonymous. It may cancel the message. */
+  owner: string('0', { tagged: '0+', tag: 1 }),
 });
 
 export const deliveryKey = schedulerSchema('ScheduledDeliveryKey', targetFields);

@@ -78,6 +78,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
       gzip: number('compression.gzip.level'),
       zstd: number('compression.zstd.level'),
     },
+    maxDelayMs: broker.samsaSchedulerMaxDelayMs,
     checkCompressedRecords: broker.samsaLogCheckCompressedRecords,
     messageTimestampType: text('message.timestamp.type') === 'LogAppendTime' ? 'LogAppendTime' : 'CreateTime',
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),

@@ -224,6 +224,9 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
   #scheduled: ScheduledRecords | undefined;
+  #sentBytes = 0;
+  /** The bytes that are taken from `BrokerContext.expandedBatches`. */
+  #heldBytes = 0;
 
   constructor(produce: RunningProduce, topic: Topic, index: number) {
     this.produce = produce;
@@ -290,6 +293,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
     try {
       this.beginAppend(partition);
+      this.#sentBytes = records.length;
       partition.startAppend(records, 'client', this, rules);
     } catch (thrown) {
       this.refused(thrown);
@@ -304,12 +308,36 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     this.#leader.checkEnoughInSync();
   }
 
+  expanded(bytes: number): void {
+    if (this.response !== undefined) return;
+    const pool = this.produce.broker.expandedBatches;
+    const heldBytes = Math.min(bytes, pool.capacity / 2);
+    if (!pool.tryTake(this.client, heldBytes)) {
+      const advice = 'Retry, or send fewer highly compressed batches at a time';
+      throw new KafkaError('REQUEST_TIMED_OUT', `too many decompressed records are waiting to be stored. ${advice}`);
+    }
+    this.#heldBytes = heldBytes;
+  }
+
+  #releaseMemory(): void {
+    if (this.#heldBytes === 0) return;
+    const bytes = this.#heldBytes;
+    const release = (): void => this.produce.broker.expandedBatches.release(this.client, bytes);
+    this.#heldBytes = 0;
+    if (this.#scheduled?.storing === undefined) release();
+    else void this.#scheduled.storing.then(release);
+  }
+
   scheduled(records: Buffer, isDuplicate: boolean): void {
+    // Scheduled records are stored and delivered without compression, so the quota applies to their full size.
+    if (records.length > this.#sentBytes) this.produce.context.quota?.produced(records.length - this.#sentBytes);
+    this.#sentBytes = records.length;
     this.#scheduled = new ScheduledRecords(this.produce, this.#partition!, records, isDuplicate);
   }
 
   appended(info: AppendInfo): void {
     this.#appended = info;
+    if (this.#scheduled === undefined) this.#releaseMemory();
     if (this.#leader === undefined) {
       this.committed();
       return;
@@ -339,6 +367,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   }
 
   #succeed(): void {
+    this.#releaseMemory();
     const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended!;
     this.response = { index: this.index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
     this.produce.responded();
@@ -346,13 +375,14 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
 
   /** Fails the append if it is still waiting for followers. */
   abortWait(error: KafkaError): void {
-    if (this.#appended === undefined || this.response !== undefined || this.#scheduled?.isStoring) return;
+    if (this.#appended === undefined || this.response !== undefined || this.#scheduled?.storing !== undefined) return;
     this.#leader?.forget(this);
     this.#scheduled?.replicationAborted(this.#appended.baseOffset);
     this.refused(error);
   }
 
   refused(thrown: unknown): void {
+    this.#releaseMemory();
     const { context, broker } = this.produce;
     let error = toKafkaError(thrown);
     if (this.#sequences !== undefined && this.#appended === undefined) {

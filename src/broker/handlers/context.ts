@@ -5,6 +5,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
@@ -217,6 +218,8 @@ export interface BrokerContext extends ControllerContext {
   readonly sharePositions: SharePositions;
   readonly messageScheduler: MessageScheduler;
   readonly schedulerClient: SchedulerClient;
+  /** The bytes by which produced batches have grown during preparation, until they are stored (ADR 0126). */
+  readonly expandedBatches: FairPool;
   readonly transactionalWrites: TransactionalWrites;
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;

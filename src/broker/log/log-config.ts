@@ -42,6 +42,8 @@ export interface LogConfig {
    * `samsa.log.check.compressed.records`: whether to decompress produced batches for validation. Applies to all topics.
    */
   readonly checkCompressedRecords: boolean;
+  /** `samsa.scheduler.max.delay.ms`. Applies to all topics. */
+  readonly maxDelayMs: number;
   /** `message.timestamp.type` */
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime';
   /** `message.timestamp.before.max.ms` */
@@ -117,6 +119,7 @@ export const defaultLogConfig: LogConfig = {
   compressionType: 'producer',
   compressionLevels: { gzip: -1, zstd: 3 },
   checkCompressedRecords: true,
+  maxDelayMs: 158_112_000_000,
   messageTimestampType: 'CreateTime',
   messageTimestampBeforeMaxMs: LONG_MAX,
   messageTimestampAfterMaxMs: HOUR_MS,

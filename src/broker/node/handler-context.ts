@@ -1,5 +1,6 @@
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -144,6 +145,8 @@ export function newControllerContext(
   };
 }
 
+const EXPANDED_BATCHES_BYTES = 128 * 1024 ** 2;
+
 export interface BrokerParts extends NodeParts {
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
@@ -175,6 +178,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     ...controllerContext(parts, apis),
     ...parts,
     listenerType: 'broker',
+    expandedBatches: new FairPool(EXPANDED_BATCHES_BYTES),
     image,
     liveBrokers: (listenerName) => liveBrokers(image(), listenerName),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),

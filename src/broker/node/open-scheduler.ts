@@ -36,7 +36,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
     buffers,
     logger,
     random,
-    maxMessages: config.samsaSchedulerMaxMessages,
+    limits: { messages: config.samsaSchedulerMaxMessages, bytes: config.samsaSchedulerMaxBytes },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
     produce: brokerProducer(brokerClient, { connection: 'scheduled messages', timeoutMs: DELIVERY_TIMEOUT_MS }),

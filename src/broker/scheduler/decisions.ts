@@ -9,7 +9,7 @@ import { inlineRecords } from '../../common/records/inline.ts';
 import type { Decision } from '../coordinator/runtime/decision.ts';
 import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import { idOfCopy, newIds } from './message-ids.ts';
-import { decodeCopy, type Payload, type Receipt, type SchedulerRecord, type SchedulerRequest } from './records.ts';
+import { decodeCopy, type Receipt, type SchedulerRecord, type SchedulerRequest, sizeOf } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
 
 /**
@@ -22,7 +22,6 @@ const RECEIPTS_KEPT = 10;
  * whole batch that contains it.
  */
 export const BATCH_BYTES = 16 * 1024;
-const RECORD_OVERHEAD_BYTES = 64;
 
 export interface Situation {
   readonly state: SchedulerState;
@@ -43,7 +42,7 @@ export interface Situation {
  */
 export function schedule(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
   const { state, nowMs, random, heldMs, refusal } = situation;
-  const { topicId, partition } = request;
+  const { topicId, partition, owner } = request;
   const batch = new BatchView(request.batch!);
   const { count } = batch;
   const earlier = findReceipt(state, request, count);
@@ -61,7 +60,7 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
     decided.push({
       kind: 'message',
       key: { id },
-      value: { topicId, partition, dueMs, ...payload },
+      value: { topicId, partition, dueMs, owner, ...payload },
       startsBatch: batchBytes === 0,
       heldDueMs: isDelay ? dueMs - heldMs : undefined,
     });
@@ -117,19 +116,16 @@ export function cancel(situation: Situation, request: SchedulerRequest): Decisio
     (each) => target !== undefined && state.index.get(each)?.target === target.number,
   );
   if (id === undefined || target?.delivery?.ids.includes(id)) return { records: [], response: 0 };
+  if (!request.mayCancelAny && state.usage.numbered(state.index.get(id)!.account).owner !== request.owner) {
+    const message = 'another user has scheduled this message; cancelling it requires Delete permission on its topic';
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message);
+  }
   const receipt = withReceipt(situation, request, { count: 1, storedCount: 1, result: 1 });
   return { records: [tombstone(id), ...receipt], response: 1 };
 }
 
 export function tombstone(id: number): SchedulerRecord {
   return { kind: 'message', key: { id }, value: null };
-}
-
-/** Returns an upper bound on the number of bytes that a message occupies in a record batch. */
-export function sizeOf({ key, value, headers }: Payload): number {
-  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
-  return bytes;
 }
 
 function receiptsOf(state: SchedulerState, request: SchedulerRequest): readonly Receipt[] {
@@ -161,11 +157,11 @@ function withReceipt(
   request: SchedulerRequest,
   outcome: Pick<Receipt, 'count' | 'storedCount' | 'result'>,
 ): SchedulerRecord[] {
-  const { topicId, partition, producerId, producerEpoch, baseSequence } = request;
+  const { topicId, partition, producerId, producerEpoch, baseSequence, owner } = request;
   if (producerId < 0) return [];
   const others = receiptsOf(state, request).filter((receipt) => compare(receipt, request) !== 0);
   const batches = [...others, { producerEpoch, baseSequence, ...outcome }].sort(compare).slice(-RECEIPTS_KEPT);
-  return [{ kind: 'receipts', key: { topicId, partition, producerId }, value: { timestampMs: nowMs, batches } }];
+  return [{ kind: 'receipts', key: { topicId, partition, producerId }, value: { timestampMs: nowMs, owner, batches } }];
 }
 
 type Position = Pick<Receipt, 'producerEpoch' | 'baseSequence'>;

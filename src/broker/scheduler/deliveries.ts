@@ -21,8 +21,8 @@ import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
-import { sizeOf, tombstone } from './decisions.ts';
-import type { Delivery, ScheduledMessage, SchedulerRecord, TargetKey } from './records.ts';
+import { tombstone } from './decisions.ts';
+import { type Delivery, type ScheduledMessage, type SchedulerRecord, sizeOf, type TargetKey } from './records.ts';
 import type { SchedulerState, Target } from './scheduler-state.ts';
 
 const MAX_MESSAGES = 500;

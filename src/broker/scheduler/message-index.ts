@@ -1,6 +1,6 @@
 /**
  * An index of scheduled messages by ID and, within each target partition, by due time. To save memory, it stores no
- * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 45 bytes
+ * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 53 bytes
  * in total.
  */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -11,6 +11,9 @@ export interface IndexEntry {
   readonly offset: number;
   readonly dueMs: number;
   readonly target: number;
+  /** The number of the `Account` that the message is charged to, and the bytes charged. */
+  readonly account: number;
+  readonly bytes: number;
 }
 
 const PAGE_BITS = 10;
@@ -58,6 +61,8 @@ export class MessageIndex {
   readonly #offsets = new Column(Float64Array);
   readonly #dueMs = new Column(Float64Array);
   readonly #targets = new Column(Int32Array);
+  readonly #accounts = new Column(Int32Array);
+  readonly #bytes = new Column(Int32Array);
   readonly #states = new Column(Uint8Array);
   /** The next slot in the same hash bucket, or in the free list. */
   readonly #next = new Column(Int32Array);
@@ -78,11 +83,17 @@ export class MessageIndex {
   get(id: number): IndexEntry | undefined {
     const slot = this.#find(id);
     if (slot === NONE) return undefined;
-    return { offset: this.#offsets.get(slot), dueMs: this.#dueMs.get(slot), target: this.#targets.get(slot) };
+    return {
+      offset: this.#offsets.get(slot),
+      dueMs: this.#dueMs.get(slot),
+      target: this.#targets.get(slot),
+      account: this.#accounts.get(slot),
+      bytes: this.#bytes.get(slot),
+    };
   }
 
   /** Adds a message that cannot become due until `enqueue` is called. */
-  add(id: number, { offset, dueMs, target }: IndexEntry): void {
+  add(id: number, { offset, dueMs, target, account, bytes }: IndexEntry): void {
     if (this.#size++ === this.#buckets.length) this.#rehash();
     const slot = this.#firstFree === NONE ? this.#slotCount++ : this.#firstFree;
     if (slot === this.#firstFree) this.#firstFree = this.#next.get(slot);
@@ -90,6 +101,8 @@ export class MessageIndex {
     this.#offsets.set(slot, offset);
     this.#dueMs.set(slot, dueMs);
     this.#targets.set(slot, target);
+    this.#accounts.set(slot, account);
+    this.#bytes.set(slot, bytes);
     this.#states.set(slot, State.STORED);
     this.#link(slot);
   }
@@ -175,7 +188,16 @@ export class MessageIndex {
   }
 
   #clear(): void {
-    for (const column of [this.#ids, this.#offsets, this.#dueMs, this.#targets, this.#states, this.#next]) {
+    for (const column of [
+      this.#ids,
+      this.#offsets,
+      this.#dueMs,
+      this.#targets,
+      this.#accounts,
+      this.#bytes,
+      this.#states,
+      this.#next,
+    ]) {
       column.shrink();
     }
     this.#queues.clear();

@@ -28,6 +28,7 @@ import {
   schedulerRecordSerde,
 } from './records.ts';
 import { SchedulerShard } from './scheduler-shard.ts';
+import { type Amount, refusalOf } from './usage.ts';
 
 const WRITE_TIMEOUT_MS = 5_000;
 const LOAD_BUFFER_BYTES = 256 * 1024;
@@ -35,12 +36,6 @@ const UPKEEP_INTERVAL_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
-/**
- * The factor by which the message limit may be exceeded when the non-scheduled records of the same batch have already
- * been appended to the target. Rejecting the scheduled records at that point would fail only part of the batch. A limit
- * is still needed, because a producer could resend an appended batch with additional scheduled records.
- */
-const APPENDED_LIMIT_FACTOR = 1.5;
 
 export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'jump'>;
@@ -50,8 +45,8 @@ export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' |
   readonly logger: Logger;
   readonly random: Random;
   readonly numPartitions: () => number;
-  /** `samsa.scheduler.max.messages` */
-  readonly maxMessages: number;
+  /** `samsa.scheduler.max.messages` and `samsa.scheduler.max.bytes` */
+  readonly limits: Readonly<Amount>;
   readonly producerIdExpirationMs: () => number;
 }
 
@@ -145,7 +140,7 @@ export class MessageScheduler implements Coordinator {
       shard.checkCurrent();
       const { state } = shard;
       const heldMs = expiryClock.jump?.aheadMs ?? 0;
-      const refusal = this.#refusal(topicId, request.isAppended ? APPENDED_LIMIT_FACTOR : 1);
+      const refusal = this.#refusal(request, request.isAppended);
       const situation = { state, nowMs: clock.now(), random, heldMs, refusal };
       if (request.isCopy) {
         if (isMirrorTopic(image(), topicId)) return storeCopies(situation, request);
@@ -164,7 +159,7 @@ export class MessageScheduler implements Coordinator {
           { transactionalId, producerId, producerEpoch, addsPartition: true },
           operation,
         ));
-    return { result, refusal: this.#refusal(topicId) };
+    return { result, refusal: this.#refusal(request, false) };
   }
 
   async endTransaction(partition: number, end: TransactionEnd): Promise<void> {
@@ -196,19 +191,9 @@ export class MessageScheduler implements Coordinator {
     return { byTopic, overdueMs };
   }
 
-  /**
-   * Returns the reason to reject new messages for a topic, or null if there is capacity. A single topic may use only
-   * half of the limit, so that it cannot starve other topics.
-   */
-  #refusal(topicId: string, factor = 1): string | null {
-    const { maxMessages } = this.#options;
-    const usage = (of?: string): number =>
-      [...this.#loaded.values()].reduce((sum, { state }) => sum + state.usage(of), 0);
-    if (usage() < factor * maxMessages && usage(topicId) < (factor * maxMessages) / 2) return null;
-    return (
-      `too many scheduled messages: a broker holds at most ${maxMessages}, and half as many for one topic. ` +
-      'Cancel some, or raise samsa.scheduler.max.messages'
-    );
+  #refusal(request: SchedulerRequest, isAppended: boolean): string | null {
+    const usages = Array.from(this.#loaded.values(), ({ state }) => state.usage);
+    return refusalOf(usages, this.#options.limits, request, isAppended);
   }
 
   #buildShard({ partition: topicPartition }: ShardPorts<SchedulerRecord>): SchedulerShard {

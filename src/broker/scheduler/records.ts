@@ -31,8 +31,19 @@ export interface Payload {
   readonly headers: readonly RecordHeader[];
 }
 
+const RECORD_OVERHEAD_BYTES = 64;
+
+/** Returns an upper bound on the number of bytes that a message occupies in a record batch. */
+export function sizeOf({ key, value, headers }: Payload): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return bytes;
+}
+
 export interface ScheduledMessage extends TargetKey, Payload {
   readonly dueMs: number;
+  /** See `messageValue`. */
+  readonly owner: string;
   /** See `messageValue`. */
   readonly originalId?: number;
 }
@@ -56,6 +67,7 @@ export interface Receipt {
 
 export interface Receipts {
   readonly timestampMs: number;
+  readonly owner: string;
   /** The receipts for the producer's most recent batches, oldest first. */
   readonly batches: readonly Receipt[];
 }
@@ -99,6 +111,7 @@ const receiptsValue = schedulerSchema('ScheduleReceiptsValue', {
     storedCount: int32('0'),
     result: int64('0'),
   }),
+  owner: string('0', { tagged: '0+', tag: 0 }),
 });
 
 export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
@@ -150,9 +163,9 @@ export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
 };
 
 function decodeMessage(bytes: Buffer): ScheduledMessage {
-  const { topicId, partition, dueMs, key, value, headers, originalId } = bodyOf(messageValue, VERSION, bytes);
+  const { topicId, partition, dueMs, key, value, headers, originalId, owner } = bodyOf(messageValue, VERSION, bytes);
   const named = headers.map((header) => ({ key: header.key.toString(), value: header.value }));
-  return { topicId, partition, dueMs, key, value, headers: named, originalId };
+  return { topicId, partition, dueMs, key, value, headers: named, originalId, owner };
 }
 
 /**
@@ -188,6 +201,10 @@ const requestSchema = schedulerSchema('SchedulerRequest', {
   cancelledId: int64('0', { default: -1 }),
   /** Whether `batch` consists of the message records of another cluster's scheduler. */
   isCopy: bool('0', { tagged: '0+', tag: 0, default: false }),
+  /** The client on whose behalf the request is sent. See `ownerKey`. */
+  owner: string('0', { tagged: '0+', tag: 1 }),
+  /** Whether the client may cancel the messages of other owners. */
+  mayCancelAny: bool('0', { tagged: '0+', tag: 2, default: false }),
 });
 
 /**
@@ -202,7 +219,7 @@ export interface SchedulerResponse {
    * messages scheduled for the target.
    */
   readonly result: number;
-  /** The reason why the scheduler is rejecting further messages for this topic, or null if it has capacity for them. */
+  /** The reason why the scheduler is rejecting the owner's further messages for this topic, or null if it has capacity for them. */
   readonly refusal: string | null;
 }
 

@@ -43,10 +43,10 @@ export class SchedulerClient {
   readonly #options: SchedulerClientOptions;
   readonly #stopping = new AbortController();
   /**
-   * The target partitions that cannot schedule messages at present, because their scheduler is full or its partition is
-   * led by an Apache Kafka broker.
+   * For each target partition, the owners that cannot schedule messages at present, because they have used up their
+   * share of its scheduler or that is led by an Apache Kafka broker.
    */
-  readonly #refusals = new WeakMap<TargetPartition, { readonly error: KafkaError; isProbing: boolean }>();
+  readonly #refusals = new WeakMap<TargetPartition, Map<string, { readonly error: KafkaError; isProbing: boolean }>>();
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
@@ -60,18 +60,18 @@ export class SchedulerClient {
   }
 
   /**
-   * Throws if the target's scheduler rejected the previous request, and checks in the background whether it has
+   * Throws if the target's scheduler rejected the owner's previous request, and checks in the background whether it has
    * recovered. Call this before appending a batch that contains scheduled records, because the append cannot be undone.
    */
-  checkAccepts(target: TargetPartition): void {
-    const refusal = this.#refusals.get(target);
+  checkAccepts(target: TargetPartition, owner: string): void {
+    const refusal = this.#refusals.get(target)?.get(owner);
     if (refusal === undefined) return;
     if (!refusal.isProbing) {
       refusal.isProbing = true;
       const probed = (): void => {
         refusal.isProbing = false;
       };
-      this.count(target).then(probed, probed);
+      this.request(target, { owner }, COUNT_TIMEOUT_MS).then(probed, probed);
     }
     throw refusal.error;
   }
@@ -107,14 +107,19 @@ export class SchedulerClient {
       const why = `the scheduler of ${target.name} is unavailable: ${message}`;
       throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
     };
-    return retry(clock, () => unlessAborted(this.#send(target, batch, check), signal), backoffMs, signal);
+    return retry(
+      clock,
+      () => unlessAborted(this.#send(target, request.owner ?? '', batch, check), signal),
+      backoffMs,
+      signal,
+    );
   }
 
   get #exists(): boolean {
     return this.#options.image().topicsByName.has(SCHEDULED_MESSAGES_TOPIC);
   }
 
-  async #send(target: TargetPartition, batch: Buffer, check: () => void): Promise<number> {
+  async #send(target: TargetPartition, owner: string, batch: Buffer, check: () => void): Promise<number> {
     const { image, partitionFor, createTopic, send } = this.#options;
     if (!this.#exists) await createTopic();
     check();
@@ -127,11 +132,11 @@ export class SchedulerClient {
     }
     const { errorCode, errorMessage, baseOffset } = await send(leaderId, topic, partition, batch);
     const refuse = (error: KafkaError): KafkaError => {
-      this.#refusals.set(target, { error, isProbing: false });
+      this.#refusals.set(target, (this.#refusals.get(target) ?? new Map()).set(owner, { error, isProbing: false }));
       return error;
     };
     if (errorCode === ErrorCode.NONE) {
-      if (errorMessage === null) this.#refusals.delete(target);
+      if (errorMessage === null) this.#refusals.get(target)?.delete(owner);
       else refuse(new KafkaError('POLICY_VIOLATION', errorMessage));
       return baseOffset;
     }

@@ -4,7 +4,15 @@ import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { MessageIndex } from './message-index.ts';
-import type { Delivery, Receipts, SchedulerRecord, TargetKey } from './records.ts';
+import {
+  type Delivery,
+  type Receipts,
+  type ScheduledMessage,
+  type SchedulerRecord,
+  sizeOf,
+  type TargetKey,
+} from './records.ts';
+import { ENTRY_WEIGHT, Usage } from './usage.ts';
 
 /** A partition that has scheduled messages, or had some recently. */
 export interface Target {
@@ -17,22 +25,15 @@ export interface Target {
   delivery: Delivery | null;
 }
 
-/**
- * The cost of storing one producer's receipts, expressed as a number of messages that use about the same memory. It
- * counts toward the scheduler's message limit.
- */
-const RECEIPTS_WEIGHT = 10;
-
 export class SchedulerState {
   readonly index = new MessageIndex();
+  readonly usage = new Usage();
   /** Called when the time of a target's next delivery may have moved earlier. */
   onQueued: (target: Target) => void = () => {};
   readonly #targets = new Map<string, Target>();
   readonly #numbered = new Map<number, Target>();
   /** The IDs of the messages that were scheduled in transactions that are still open, keyed by producer ID. */
   readonly #uncommitted = new Map<IntegerKey, number[]>();
-  readonly #usage = new Map<string, number>();
-  #totalUsage = 0;
   #nextNumber = 0;
 
   get targets(): Iterable<Target> {
@@ -43,19 +44,11 @@ export class SchedulerState {
     return this.#targets.get(partitionKey(key));
   }
 
-  /**
-   * Returns the usage that counts toward `samsa.scheduler.max.messages` for the given topic, or for all topics if
-   * `topicId` is omitted.
-   */
-  usage(topicId?: string): number {
-    return topicId === undefined ? this.#totalUsage : (this.#usage.get(topicId) ?? 0);
-  }
-
   replay(offset: number, producerId: number, record: SchedulerRecord): void {
     if (record.kind === 'message') {
       const { key, value, heldDueMs } = record;
       this.#remove(key.id);
-      if (value !== null) this.#add(key.id, offset, heldDueMs ?? value.dueMs, this.#target(value), producerId);
+      if (value !== null) this.#add(key.id, offset, heldDueMs ?? value.dueMs, value, producerId);
       return;
     }
     const target = this.#target(record.key);
@@ -73,10 +66,13 @@ export class SchedulerState {
     }
   }
 
-  #add(id: number, offset: number, dueMs: number, target: Target, producerId: number): void {
-    this.index.add(id, { offset, dueMs, target: target.number });
+  #add(id: number, offset: number, dueMs: number, message: ScheduledMessage, producerId: number): void {
+    const target = this.#target(message);
+    const account = this.usage.open(message.topicId, message.owner);
+    const bytes = sizeOf(message);
+    this.index.add(id, { offset, dueMs, target: target.number, account: account.number, bytes });
     target.count++;
-    this.#use(target, 1);
+    this.usage.charge(account, 1, bytes);
     if (producerId === NO_PRODUCER_ID) this.#enqueue(id);
     else getOrInsert(this.#uncommitted, integerKey(producerId), () => []).push(id);
   }
@@ -91,9 +87,10 @@ export class SchedulerState {
   #remove(id: number): void {
     const target = this.#targetOf(id);
     if (target === undefined) return;
+    const { account, bytes } = this.index.get(id)!;
     this.index.delete(id);
     target.count--;
-    this.#use(target, -1);
+    this.usage.charge(this.usage.numbered(account), -1, -bytes);
     this.#forgetIfEmpty(target);
   }
 
@@ -102,17 +99,12 @@ export class SchedulerState {
    * batches were stored rather than which messages will be delivered.
    */
   #setReceipts(target: Target, producerId: number, receipts: Receipts | null): void {
-    const { size } = target.receipts;
+    const { topicId } = target.key;
+    const previous = target.receipts.get(integerKey(producerId));
+    if (receipts !== null) this.usage.charge(this.usage.open(topicId, receipts.owner), ENTRY_WEIGHT, 0);
+    if (previous !== undefined) this.usage.charge(this.usage.open(topicId, previous.owner), -ENTRY_WEIGHT, 0);
     if (receipts === null) target.receipts.delete(integerKey(producerId));
     else target.receipts.set(integerKey(producerId), { ...receipts, producerId });
-    this.#use(target, (target.receipts.size - size) * RECEIPTS_WEIGHT);
-  }
-
-  #use({ key: { topicId } }: Target, amount: number): void {
-    this.#totalUsage += amount;
-    const usage = this.usage(topicId) + amount;
-    if (usage === 0) this.#usage.delete(topicId);
-    else this.#usage.set(topicId, usage);
   }
 
   #targetOf(id: number): Target | undefined {

@@ -7,6 +7,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
 import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
+import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
@@ -98,18 +99,19 @@ test('a client cannot schedule an unlimited number of messages by sending batche
 });
 
 /** Sets up the queue `jobs` for a user whose ACLs cover only the queue's group and topic. */
-async function restrictedQueue() {
+async function restrictedQueue(configs: Record<string, string> = {}) {
   const broker = await start({
+    ...configs,
     listeners: 'SASL_PLAINTEXT://localhost:0',
     'sasl.enabled.mechanisms': 'PLAIN',
     'listener.name.sasl_plaintext.plain.sasl.jaas.config':
-      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret" user_bob="secret";',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
   });
-  const allow = (resourceType: number, resourceName: string, operation: number = AclOperation.ALL) => {
+  const allow = (resourceType: number, resourceName: string, operation: number = AclOperation.ALL, user = 'alice') => {
     const rule = { resourceType, resourceName, resourcePatternType: PatternType.LITERAL, operation };
-    const creations = [{ ...rule, permissionType: AclPermission.ALLOW, principal: 'User:alice', host: '*' }];
+    const creations = [{ ...rule, permissionType: AclPermission.ALLOW, principal: `User:${user}`, host: '*' }];
     return broker.client.request(api.createAcls, 3, { creations });
   };
   await allow(ResourceType.GROUP, 'jobs');
@@ -117,7 +119,12 @@ async function restrictedQueue() {
   const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const;
   const jobs = queue('jobs', { brokers: broker.bootstrapServers, sasl });
   onTestFinished(() => jobs.close({ force: true }));
-  return { broker, jobs, allow, sasl };
+  const queueOf = (username: string, name: string) => {
+    const opened = queue(name, { brokers: broker.bootstrapServers, sasl: { ...sasl, username } });
+    onTestFinished(() => opened.close({ force: true }));
+    return opened;
+  };
+  return { broker, jobs, allow, sasl, queueOf };
 }
 
 test('scheduling and cancelling messages require only the Write permission on the target topic', async () => {
@@ -133,6 +140,84 @@ test('scheduling and cancelling messages require only the Write permission on th
   await expect(payroll.cancel(id!)).rejects.toMatchObject(denied);
   await expect(jobs.cancel(id!.replace('payroll', 'jobs'))).resolves.toBe(false);
   expect(await broker.queue('payroll').counts()).toMatchObject({ waiting: 0, delayed: 1 });
+});
+
+test("cancelling another user's message requires the Delete permission on its topic", async () => {
+  const { jobs, allow, queueOf } = await restrictedQueue();
+  await allow(ResourceType.TOPIC, 'jobs', AclOperation.WRITE, 'bob');
+  const bobs = queueOf('bob', 'jobs');
+  const [ofAlice, first, second] = await Promise.all(
+    [jobs, bobs, bobs].map((each) => each.add(1, { delayMs: HOUR_MS })),
+  );
+  await expect(bobs.cancel(ofAlice!.id!)).rejects.toThrow(/another user has scheduled this message/);
+  expect([await bobs.cancel(first!.id!), await jobs.cancel(second!.id!)]).toEqual([true, true]);
+  expect(await jobs.counts()).toMatchObject({ delayed: 1 });
+});
+
+test.each([
+  ['messages', '400', { delayMs: HOUR_MS }],
+  ['messages', '400', { headers: { 'samsa-delay-ms': String(HOUR_MS) } }],
+  ['bytes', '400000', { delayMs: HOUR_MS }],
+])('one user cannot take all of samsa.scheduler.max.%s (%s, %j)', async (unit, limit, options) => {
+  const { broker, allow, queueOf } = await restrictedQueue({ [`samsa.scheduler.max.${unit}`]: limit });
+  for (const user of ['alice', 'bob']) await allow(ResourceType.TOPIC, '*', AclOperation.WRITE, user);
+  const batch = Array(10).fill({ value: Buffer.alloc(1000), ...options });
+  for (const name of ['a', 'b', 'c']) {
+    await broker.createTopic(name);
+    const flood = async (flooded = queueOf('alice', name)) => {
+      for (let round = 0; round < 50; round++) await flooded.send(batch);
+    };
+    await expect(flood()).rejects.toThrow(`raise samsa.scheduler.max.${unit}`);
+  }
+  await queueOf('bob', 'a').send(batch);
+});
+
+test('delivered and cancelled messages no longer count toward the limits', async () => {
+  const broker = await start({ 'samsa.scheduler.max.bytes': '3000' });
+  const jobs = broker.queue('jobs');
+  for (let round = 1; round <= 3; round++) {
+    await jobs.cancel((await jobs.add('x'.repeat(1000), { delayMs: HOUR_MS })).id!);
+    await jobs.add('x'.repeat(1000), { delayMs: 1 });
+    await broker.waitForRecords('jobs', round, POLL_TIMEOUT_MS);
+    await expect.poll(() => jobs.counts()).toMatchObject({ delayed: 0 });
+  }
+});
+
+test.each([0, SCHEDULER_REQUEST_OFFSET])(
+  'a message cannot be due in the year 9999 (base offset %i)',
+  async (baseOffset) => {
+    const broker = await start();
+    const batch = buildBatch([recordWith({ 'samsa-deliver-at': '9999-01-01T00:00Z' })], { baseOffset });
+    expect((await produce(broker, batch)).errorCode).toBe(ErrorCode.INVALID_RECORD);
+  },
+);
+
+const LATER = [{ key: 'samsa-delay-ms', value: Buffer.from(String(HOUR_MS)) }];
+
+test("compressed scheduled records count towards the producer's quota with their uncompressed size", async () => {
+  const broker = await start(LONG_QUOTA_WINDOW);
+  await throttle(broker, 'shop');
+  // The quota allows 3,600 bytes in a window, and the batch has about 150.
+  expect((await produce(broker, expandingBatch({}, 1), 'shop')).throttleTimeMs).toBe(0);
+  expect((await produce(broker, expandingBatch({ headers: LATER }, 1), 'shop')).throttleTimeMs).toBeGreaterThan(0);
+});
+
+test('a request cannot make the broker hold all of its expanded batches at once', async () => {
+  const broker = await start();
+  await broker.createTopic('wide', { partitions: 6 });
+  const client = await RawClient.connect(broker.port);
+  onTestFinished(() => client.close());
+  // These batches expand to 250 KB, which is little enough to prepare all of them before the first is stored.
+  const records = expandingBatch({ value: Buffer.alloc(250_000), headers: LATER }, 1);
+  const send = async (count: number) => {
+    const topicData = [
+      { name: 'wide', partitionData: Array.from({ length: count }, (_, i) => ({ index: i % 6, records })) },
+    ];
+    const { responses } = await client.request(api.produce, 9, { acks: 1, timeoutMs: NEVER_MS, topicData });
+    return new Set(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode));
+  };
+  expect(await send(150)).toEqual(new Set([ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]));
+  expect(await send(50)).toEqual(new Set([ErrorCode.NONE]));
 });
 
 test('reading __scheduled_messages requires both the ClusterAction and Read permissions', async () => {

@@ -69,7 +69,7 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
     partition.startMirrorOperation(mirrorOperation, records, write);
   } else if (isSchedulerRequest(records)) {
     const partition = write.authorize(topic);
-    serveClient(partition, write.checkBatch(partition, records), request, broker).then(
+    serveClient(partition, write.checkBatch(partition, records), write.produce).then(
       (result) => write.respond(result, null),
       (thrown) => write.refused(thrown),
     );

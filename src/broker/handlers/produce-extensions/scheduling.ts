@@ -1,5 +1,5 @@
 /** Handling of scheduled records in Produce requests (ADR 0098). */
-import { clusterForbidden } from '../../../../protocol/acls.ts';
+import { AclOperation, clusterForbidden, ResourceType } from '../../../../protocol/acls.ts';
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
@@ -9,10 +9,11 @@ import { checkRecords } from '../../log/appends/record-check.ts';
 import { splitScheduled } from '../../log/appends/scheduled-records.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { decodeCopy, decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
+import { ownerKey } from '../../scheduler/usage.ts';
 import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import { CloseConnection } from '../handler.ts';
-import type { RequestContext } from '../request-context.ts';
+import { poolClientOf, type RequestContext } from '../request-context.ts';
 import type { ProduceCall, ProduceRequest } from './partition-write.ts';
 
 /**
@@ -58,12 +59,9 @@ export async function serveBroker(
  * appended to the partition. Resolves with the ID of the first scheduled message, or with the number of cancelled
  * messages.
  */
-export async function serveClient(
-  partition: Partition,
-  bytes: Buffer,
-  request: ProduceRequest,
-  { clock, schedulerClient }: BrokerContext,
-): Promise<number> {
+export async function serveClient(partition: Partition, bytes: Buffer, produce: ProduceCall): Promise<number> {
+  const { request } = produce;
+  const { clock, schedulerClient } = produce.broker;
   partition.checkLeader(-1);
   const { name, log } = partition;
   if (log.config.mirror !== null)
@@ -71,12 +69,16 @@ export async function serveClient(
   new BatchView(bytes).setBaseOffset(0);
   const batch = validateForLeader(bytes, 'client', log.config, name)[0]!;
   if (batch.compression !== 'none') throw new KafkaError('INVALID_RECORD', 'a scheduler request cannot be compressed');
-  const producer = producerOf(batch, request);
+  const producer = producerOf(batch, produce);
   const timeoutMs = timeoutOf(request);
   const cancelledId = cancelledIdOf(batch);
-  if (cancelledId !== undefined) return schedulerClient.request(partition, { ...producer, cancelledId }, timeoutMs);
-  checkRecords(batch, { config: log.config, nowMs: clock.now(), name });
-  const { rest, scheduled } = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), log.config);
+  if (cancelledId !== undefined) {
+    const mayCancelAny = mayDeleteRecords(produce, partition.topicPartition.topic);
+    return schedulerClient.request(partition, { ...producer, cancelledId, mayCancelAny }, timeoutMs);
+  }
+  const rules = { config: log.config, nowMs: clock.now(), name };
+  checkRecords(batch, rules);
+  const { rest, scheduled } = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), rules);
   if (rest.count > 0)
     throw new KafkaError('INVALID_RECORD', 'all records of a scheduler request need a schedule header');
   return schedulerClient.request(partition, { ...producer, batch: scheduled }, timeoutMs, () =>
@@ -104,25 +106,31 @@ export async function serveCopies(
 
 /** The scheduled records that the log removed from an ordinary batch. They are stored after the rest of the batch. */
 export class ScheduledRecords {
-  isStoring = false;
+  /** Set once `store` has been called, and resolves when it has ended in any way. */
+  storing: Promise<unknown> | undefined;
   readonly #produce: ProduceCall;
   readonly #partition: Partition;
   readonly #batch: Buffer;
 
   /** Throws if the scheduler accepts no new messages for the partition. */
   constructor(produce: ProduceCall, partition: Partition, batch: Buffer, isDuplicate: boolean) {
-    if (!isDuplicate) produce.broker.schedulerClient.checkAccepts(partition);
+    if (!isDuplicate) produce.broker.schedulerClient.checkAccepts(partition, ownerOf(produce));
     this.#produce = produce;
     this.#partition = partition;
     this.#batch = batch;
   }
 
   /** Stores the records, after the rest of the batch has been appended at `baseOffset`. */
-  async store(baseOffset: number): Promise<void> {
-    this.isStoring = true;
+  store(baseOffset: number): Promise<void> {
+    const stored = this.#store(baseOffset);
+    this.storing = stored.catch(() => {});
+    return stored;
+  }
+
+  async #store(baseOffset: number): Promise<void> {
     const { request, broker } = this.#produce;
     const partition = this.#partition;
-    const producer = producerOf(new BatchView(this.#batch), request);
+    const producer = producerOf(new BatchView(this.#batch), this.#produce);
     const check = (): void => {
       partition.checkLeader(-1);
       if (producer.transactionalId === null) return;
@@ -160,9 +168,19 @@ function timeoutOf({ acks, timeoutMs }: ProduceRequest): number {
   return Math.max(timeoutMs, acks === 0 ? MIN_UNACKNOWLEDGED_TIMEOUT_MS : MIN_TIMEOUT_MS);
 }
 
-function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }: BatchView, request: ProduceRequest) {
-  const transactionalId = isTransactional && producerId >= 0 ? request.transactionalId : null;
-  return { producerId, producerEpoch, baseSequence, transactionalId };
+function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }: BatchView, produce: ProduceCall) {
+  const transactionalId = isTransactional && producerId >= 0 ? produce.request.transactionalId : null;
+  return { producerId, producerEpoch, baseSequence, transactionalId, owner: ownerOf(produce) };
+}
+
+function ownerOf({ context }: ProduceCall): string {
+  return ownerKey(poolClientOf(context));
+}
+
+/** Asks the authorizer directly, because lacking this permission is no denial for the audit log. */
+function mayDeleteRecords({ context, broker }: ProduceCall, topic: string): boolean {
+  const requester = { principal: context.principal, host: context.clientHost.slice(1) };
+  return broker.authorizer?.isAllowed(requester, AclOperation.DELETE, ResourceType.TOPIC, topic) ?? true;
 }
 
 function cancelledIdOf(batch: BatchView): number | undefined {

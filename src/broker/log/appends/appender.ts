@@ -39,6 +39,8 @@ export interface AppendListener {
    * worker thread.
    */
   readonly client?: string;
+  /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
+  expanded?(bytes: number): void;
   /**
    * Receives the scheduled records that were removed from a client's batch. It is called before the remaining records
    * are appended, and the listener must store the scheduled ones. It may throw to reject the batch, unless the batch is
@@ -196,8 +198,8 @@ export class Appender {
       throw new KafkaError('POLICY_VIOLATION', `${name} is read-only until ${until}`);
     }
     const sent = validateForLeader(pending.records, origin, config, name);
-    let records =
-      pending.preparation?.outcome(config) ?? prepare(pending.records, sent, { origin, config, nowMs, name });
+    const rules = { origin, config, nowMs, name };
+    let records = pending.preparation?.outcome(sent, rules) ?? prepare(pending.records, sent, rules);
     const scheduled = origin === 'client' && records !== pending.records ? allBatches(records)[1] : undefined;
     if (scheduled !== undefined) {
       if (pending.listener.scheduled === undefined) {

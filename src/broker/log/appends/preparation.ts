@@ -4,7 +4,8 @@
  * the log's queue. The append itself still validates the header and checksum (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { allBatches } from '../../../../protocol/records/batch.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
 import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
@@ -58,20 +59,28 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
   return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > CHECKED_HERE_RECORDS;
 }
 
+/** Scheduled records are copied about this many times on their way into the scheduler's log. */
+const SCHEDULED_COPIES = 4;
+/** The limit for preparing a client's batch again on the event loop, which the client can provoke by altering a config. */
+const PREPARED_AGAIN_BYTES = 1024 ** 2;
+
 export interface PreparationOptions {
   readonly executor: Executor;
   /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
-  /** Identifies the client that sent the batches, for jobs that run on a worker thread. See `RunOptions.client`. */
-  readonly sender?: { readonly client?: string };
+  /** See `AppendListener`. */
+  readonly sender?: { readonly client?: string; expanded?(bytes: number): void };
 }
 
 export class Preparation {
   /** Resolves when the preparation has finished, even if it failed. `undefined` if it finished synchronously. */
   readonly done: Promise<void> | undefined;
   readonly #config: LogConfig;
+  readonly #sent: Buffer;
   #records: Buffer | undefined;
   #failure: unknown;
+  /** The sender's reason for not holding the prepared batches, which applies whatever the config. */
+  #refusal: unknown;
 
   /**
    * Starts preparing the batches. Returns `undefined` if they are invalid, or if they are cheap enough to prepare
@@ -88,8 +97,16 @@ export class Preparation {
     { executor, signal: getSignal, sender }: PreparationOptions,
   ) {
     this.#config = input.config;
+    this.#sent = bufferOf(input.records);
     const keep = (made: Prepared): void => {
-      this.#records = bufferOf(made === 'unchanged' ? input.records : made);
+      const records = made === 'unchanged' ? this.#sent : bufferOf(made);
+      const grownBytes = records.length - this.#sent.length;
+      try {
+        if (grownBytes > 0) sender?.expanded?.(grownBytes * (allBatches(records).length > 1 ? SCHEDULED_COPIES : 1));
+        this.#records = records;
+      } catch (refusal) {
+        this.#refusal = refusal;
+      }
     };
     if (isSmall) {
       try {
@@ -110,13 +127,23 @@ export class Preparation {
   }
 
   /**
-   * Returns the result of `prepare`, or throws its error. `undefined` if the caller must run `prepare` itself, because
-   * the topic config changed or the executor was closed.
+   * Returns the result of `prepare`, or throws its error. Prepares the batches again if the topic config has changed or
+   * the executor was closed.
    */
-  outcome(config: LogConfig): Buffer | undefined {
-    if (config !== this.#config) return undefined;
-    if (this.#failure !== undefined) throw this.#failure;
-    return this.#records;
+  outcome(found: readonly BatchView[], rules: PrepareRules): Buffer {
+    if (this.#refusal !== undefined) throw this.#refusal;
+    if (rules.config === this.#config) {
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.#records !== undefined) return this.#records;
+    }
+    try {
+      return prepare(this.#sent, found, rules, rules.origin === 'client' ? PREPARED_AGAIN_BYTES : undefined);
+    } catch (cause) {
+      if (!(cause instanceof DecompressedTooLargeError)) throw cause;
+      throw new KafkaError('REQUEST_TIMED_OUT', `${rules.name} changed while the batch was validated; retry`, {
+        cause,
+      });
+    }
   }
 }
 

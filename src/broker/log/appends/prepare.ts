@@ -51,7 +51,7 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
       : undefined;
   if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
   if (rules.origin === 'client' && checkRecords(batch, rules, body)) {
-    const { rest, scheduled } = splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules.config);
+    const { rest, scheduled } = splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules);
     const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
     return Buffer.concat([convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules), scheduled]);
   }

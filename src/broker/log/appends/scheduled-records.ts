@@ -53,13 +53,22 @@ export interface SplitBatch {
  * @param body the decompressed records of a batch that `checkRecords` has accepted
  * @throws INVALID_RECORD, MESSAGE_TOO_LARGE
  */
-export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes }: LogConfig): SplitBatch {
+export function splitScheduled(
+  batch: BatchView,
+  body: Buffer,
+  { config, nowMs }: { readonly config: LogConfig; readonly nowMs: number },
+): SplitBatch {
+  const { maxMessageBytes } = config;
+  if (body.length > MAX_BYTES) {
+    const limit = `a batch with scheduled records can have at most ${MAX_BYTES} bytes before compression`;
+    throw new KafkaError('MESSAGE_TOO_LARGE', `${limit}, not ${body.length}`);
+  }
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
   let keptFrom = 0;
   let keptMaxTimestamp: number | bigint = -1;
-  let [objects, bytes] = [0, 0];
+  let objects = 0;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
     const { start, end, timestamp } = cursor;
     if (!cursor.hasHeader(SCHEDULE_HEADER_KEYS)) {
@@ -73,9 +82,8 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);
     }
     objects += cursor.objects;
-    bytes += end - start;
-    if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS || bytes > MAX_BYTES) {
-      const limits = `${MAX_RECORDS} records, ${MAX_OBJECTS} records and headers, and ${MAX_BYTES} bytes`;
+    if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS) {
+      const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `one batch can schedule at most ${limits}`);
     }
     kept.push(body.subarray(keptFrom, start));
@@ -85,7 +93,7 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
   kept.push(body.subarray(keptFrom));
   const isUnchanged = taken.length === batch.count && batch.compression === 'none';
   const scheduled = isUnchanged ? batch.bytes() : withRecords(batch, taken, taken.length);
-  checkHeaders(new BatchView(scheduled));
+  checkHeaders(new BatchView(scheduled), nowMs, config.maxDelayMs);
   const rest = new BatchView(withRecords(batch, kept, batch.count - taken.length));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
@@ -98,10 +106,16 @@ function withRecords(batch: BatchView, parts: readonly Buffer[], count: number):
   return withCodec(new BatchView(header), 'none', Buffer.concat(parts));
 }
 
-function checkHeaders(scheduled: BatchView): void {
+function checkHeaders(scheduled: BatchView, nowMs: number, maxDelayMs: number): void {
   for (const { offset, headers } of inlineRecords(scheduled)) {
     try {
-      scheduleOf(headers);
+      const { isDelay, ms } = scheduleOf(headers);
+      const delayMs = isDelay ? ms : ms - nowMs;
+      if (delayMs <= maxDelayMs) continue;
+      throw new KafkaError(
+        'INVALID_RECORD',
+        `a delay of ${delayMs} ms exceeds samsa.scheduler.max.delay.ms (${maxDelayMs})`,
+      );
     } catch (failure) {
       if (!(failure instanceof KafkaError)) throw failure;
       throw new InvalidRecordError('INVALID_RECORD', [{ batchIndex: offset, message: failure.message }]);

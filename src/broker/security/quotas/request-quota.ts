@@ -57,12 +57,15 @@ export class RequestQuota {
     this.#time = undefined;
   }
 
-  /** Charges the size of the whole request to `producer_byte_rate`. Repeated calls do not charge it again. */
-  produced(): void {
+  /**
+   * Charges the size of the whole request to `producer_byte_rate`. Repeated calls do not charge it again.
+   * @param extraBytes what the request makes the broker store beyond its size
+   */
+  produced(extraBytes = 0): void {
     const budget = this.#budgets.budgetOf('producer_byte_rate', this.#client);
     if (budget === undefined) return;
     const nowMs = this.#now();
-    budget.rate.record(this.#requestBytes, nowMs);
+    budget.rate.record(this.#requestBytes + extraBytes, nowMs);
     this.#requestBytes = 0;
     this.#throttle(budget, budget.throttleMs(nowMs));
   }

@@ -394,6 +394,20 @@ export const samsaKeys = {
     valid: '[1,...]',
     description: 'How long a remote storage request may stall before it fails.',
   },
+  'samsa.scheduler.max.bytes': {
+    type: 'LONG',
+    default: '4294967296',
+    importance: 'LOW',
+    valid: '[0,...]',
+    description: 'The maximum uncompressed size of the pending delayed messages per broker.',
+  },
+  'samsa.scheduler.max.delay.ms': {
+    type: 'LONG',
+    default: '158112000000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    description: 'The longest delay that a message may have. The default is five years.',
+  },
   'samsa.scheduler.max.messages': {
     type: 'INT',
     default: '4000000',
