@@ -56,6 +56,8 @@ export interface ClientPorts {
   readonly memory?: ReceivingMemory;
   /** A larger response closes the connection. Default: 256 MiB. */
   readonly maxResponseBytes?: number;
+  /** Called with the size of each response before it is decoded. It may throw to fail the request. */
+  readonly onResponse?: ((response: Message, bytes: number) => void) | undefined;
 }
 
 /** An API, as a pair of request and response schemas. */
@@ -98,6 +100,7 @@ export class BrokerConnection {
   readonly #config: ConnectionConfig;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #onResponse: ClientPorts['onResponse'];
   readonly #versions = new Map<number, { readonly minVersion: number; readonly maxVersion: number }>();
   #correlationId = 0;
   /** When the client must re-authenticate (KIP-368), in monotonic time. */
@@ -109,13 +112,14 @@ export class BrokerConnection {
     address: Address,
     socket: ClientSocket,
     config: ConnectionConfig,
-    { clock, random }: ClientPorts,
+    { clock, random, onResponse }: ClientPorts,
   ) {
     this.address = address;
     this.#socket = socket;
     this.#config = config;
     this.#clock = clock;
     this.#random = random;
+    this.#onResponse = onResponse;
   }
 
   /**
@@ -125,7 +129,7 @@ export class BrokerConnection {
   static async open(
     address: Address,
     config: ConnectionConfig,
-    { clock, random, network = nodeNetwork, memory, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
+    { clock, random, network = nodeNetwork, memory, onResponse, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
     const socket = await ClientSocket.connect({
@@ -137,7 +141,7 @@ export class BrokerConnection {
       maxFrameBytes: maxResponseBytes,
       memory,
     });
-    const connection = new BrokerConnection(address, socket, config, { clock, random });
+    const connection = new BrokerConnection(address, socket, config, { clock, random, onResponse });
     try {
       await connection.#learnVersions();
       if (sasl !== undefined) await connection.#authenticate(sasl);
@@ -221,6 +225,7 @@ export class BrokerConnection {
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
     const result = await this.#exchange(request, version, body, timeoutMs);
+    this.#onResponse?.(response, result.length);
     return decodeResponse(response, version, result);
   }
 

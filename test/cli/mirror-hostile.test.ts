@@ -11,7 +11,12 @@ test.each(Object.keys(SOURCES))('a mirror reports or copies a source with %s', a
   const { problem, ...content } = SOURCES[name]!();
   const source = await startSource(content);
   onTestFinished(source.close);
-  const broker = await startBroker();
+  const broker = await startBroker({
+    configs: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    },
+  });
   onTestFinished(() => broker.close());
   await samsa(broker.port, `samsa mirror start m --from ${source.address} --no-check`);
   const endOffset = async () => {

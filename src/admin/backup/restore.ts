@@ -23,11 +23,12 @@ import {
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult, someOf } from '../copy/account.ts';
 import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
-import { incompleteQueues } from '../copy/group-configs.ts';
+import { type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
   groupsInUse,
+  readGroupOffsets,
   type SkippedGroup,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
@@ -159,6 +160,8 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     }
   };
   if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
+  const archivedConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
+  const groupConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
   const schemaRecords = await addSchemas(cluster, schemas, schemasTopic, { validateOnly: options.dryRun === true });
   if (options.dryRun !== true) {
     signal.throwIfAborted();
@@ -168,7 +171,6 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       for (const topic of missing) await createMirrorTopic(cluster, topic);
       await copyRecords(cluster, targets, cut, plan.endOf, options);
       await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], omit);
-      const groupConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
       await addGroupConfigs(cluster, groupConfigs, omit);
       await plan.delayed.copyTo(cluster);
       const positions = offsets.filter(({ group }) => groups.has(group));
@@ -204,6 +206,25 @@ function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOf
         'Stop its consumers and run the restore again, or add --skip-active-groups',
     );
   }
+}
+
+/**
+ * Leaves out the groups that consume other topics of this cluster. An edited archive could otherwise send their records
+ * to a dead-letter topic that its editor can read (ADR 0127).
+ */
+async function withoutLocalGroups(
+  cluster: Cluster,
+  archived: readonly GroupConfigs[],
+  targets: readonly Target[],
+  { note }: Account,
+): Promise<readonly GroupConfigs[]> {
+  if (archived.length === 0) return [];
+  const others = new Set((await cluster.retrying(() => cluster.metadata(null))).topics.map(({ name }) => name!));
+  for (const { topic } of targets) others.delete(topic.name);
+  const local = new Set((await readGroupOffsets(cluster, others)).map(({ group }) => group));
+  const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
+  if (kept.length > 0) note(`groups that consume other topics of this cluster keep their configs: ${someOf(kept)}`);
+  return archived.filter(({ group }) => !local.has(group));
 }
 
 function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, omit, note }: Account): Target[] {

@@ -16,6 +16,11 @@ import type { Ledger } from './ledger.ts';
  */
 const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID];
 
+/** Narrowing multiplies the source's wildcard ACLs by the number of its resources. */
+const MAX_COPIES = 100_000;
+/** The limit for comparing those ACLs with the resource names, which blocks the event loop. */
+const MAX_COMPARISONS = 10_000_000;
+
 export class AclSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;
@@ -76,7 +81,18 @@ export class AclSync {
       ...mirrored,
       ...previous.filter((acl) => !isPattern(acl)).map(({ resourceName }) => resourceName),
     ]);
-    const copies = this.#scope === 'all' ? acls : acls.flatMap((acl) => narrow(acl, names));
+    const copies: Acl[] = [];
+    let comparisons = 0;
+    for (const acl of acls) {
+      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) copies.push(copy);
+      if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
+      if (copies.length <= MAX_COPIES && comparisons <= MAX_COMPARISONS) continue;
+      const advice = 'start the mirror with --all-acls or --no-acls';
+      throw new KafkaError(
+        'POLICY_VIOLATION',
+        `the source has too many ACLs to apply to each mirrored resource; ${advice}`,
+      );
+    }
     const kept = new Set(copies.map(aclKey));
     const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
     // An ACL that this cluster had before is its own, and stays if the source revokes it.

@@ -33,6 +33,8 @@ import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topi
  * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
+/** The source decides how many partitions it has, and each costs the brokers memory and files. */
+const MAX_PARTITIONS = 20_000;
 const MAX_START_OFFSETS = 2000;
 
 /** A topic in the destination cluster, with its config overrides. */
@@ -98,6 +100,7 @@ export class MetadataSync {
       await readTopics(source, matches, [], { withDefaults: true }),
       result,
     );
+    this.#checkPartitionCount(topics);
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
     await this.#ledger.add([]);
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
@@ -183,6 +186,15 @@ export class MetadataSync {
       notes.push(`${name} is not copied, because it would change a queue of this cluster`);
       return false;
     });
+  }
+
+  #checkPartitionCount(topics: readonly TopicDefinition[]): void {
+    const counts = new Map(this.#ownTopics().map((name) => [name, this.#options.localTopic(name)!.partitions]));
+    for (const { name, partitions } of topics) counts.set(name, Math.max(partitions, counts.get(name) ?? 0));
+    const total = [...counts.values()].reduce((sum, partitions) => sum + partitions, 0);
+    if (total <= MAX_PARTITIONS) return;
+    const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;
+    throw new KafkaError('POLICY_VIOLATION', `${limit}; divide the topics among several mirrors with --topics`);
   }
 
   #ownTopics(): string[] {

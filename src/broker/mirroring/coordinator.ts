@@ -5,6 +5,9 @@
 
 import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import type { Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { someOf } from '../../admin/copy/account.ts';
 import { count } from '../../admin/health/finding.ts';
@@ -38,6 +41,9 @@ interface Decision extends Pick<SyncResult, 'copied'> {
   readonly schedulerOffsets: readonly number[] | null;
 }
 
+/** A sync holds the source's topics, configs, offsets and ACLs in memory, and the source decides how many there are. */
+const MAX_SYNC_BYTES = 64 * 1024 ** 2;
+
 export class MirrorCoordinator {
   readonly #ports: MirrorPorts;
   readonly #name: string;
@@ -52,6 +58,8 @@ export class MirrorCoordinator {
   #catchUp: CatchUp | undefined;
   #promoting: string | undefined;
   #wake = (): void => {};
+  /** The size of the source's responses in the current sync. */
+  #receivedBytes = 0;
 
   constructor(
     ports: MirrorPorts,
@@ -72,7 +80,7 @@ export class MirrorCoordinator {
 
   #connect({ definition, cluster: shared }: MirrorSource) {
     const { metadata, config } = this.#ports;
-    const cluster = shared.apart();
+    const cluster = shared.apart({ onResponse: (response, bytes) => this.#charge(response, bytes) });
     const localTopic = (topic: string) => {
       const image = metadata.image();
       const partitions = image.topicsByName.get(topic)?.partitions.size;
@@ -91,6 +99,15 @@ export class MirrorCoordinator {
       localConfigs: metadata.image().configs(ConfigResourceType.BROKER, ''),
     });
     return { definition, cluster, sync };
+  }
+
+  /** Fetched records have budgets of their own, by their decompressed size. */
+  #charge(response: Message, bytes: number): void {
+    if (response === fetchResponse) return;
+    this.#receivedBytes += bytes;
+    if (this.#receivedBytes <= MAX_SYNC_BYTES) return;
+    const excess = `the source has sent more than ${MAX_SYNC_BYTES / 1024 ** 2} MiB of metadata in one sync`;
+    throw new KafkaError('POLICY_VIOLATION', `${excess}; mirror fewer topics`);
   }
 
   /** The time since the last metadata sync that completed without errors. */
@@ -128,6 +145,7 @@ export class MirrorCoordinator {
 
   async #run(): Promise<void> {
     while (!this.#destination.isClosed) {
+      this.#receivedBytes = 0;
       const woken = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

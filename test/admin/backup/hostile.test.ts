@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { readAcls } from '../../../src/admin/copy/acls.ts';
+import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { ARCHIVES, editBackup } from '../../fuzz/corpus/archives.ts';
 import { startNode, temporaryDirectory } from './support.ts';
 
@@ -51,4 +52,16 @@ test('an edited backup grants nothing beyond what it restores, and a dry run lis
     stderr: expect.stringMatching(/5 ACLs .* --all-acls/),
   });
   expect(await readAcls(cluster)).toEqual([acl(TOPIC, 'orders')]);
+});
+
+test("an edited backup cannot choose the dead-letter topic of the cluster's own queue", async () => {
+  const directory = await backUp();
+  const groupConfigs = [{ group: 'payments', configs: { 'errors.deadletterqueue.topic.name': 'dlq.mallory' } }];
+  editBackup(directory, (backup) => JSON.stringify({ ...backup, groupConfigs }));
+  const { broker, cluster, json } = await startNode();
+  await broker.queue('payments').add(1);
+  broker.queue('payments').process(() => {});
+  await broker.waitForQueue('payments');
+  await json('restore', '--from', directory);
+  expect(await configsOfGroup(cluster, 'payments')).not.toHaveProperty(['errors.deadletterqueue.topic.name']);
 });

@@ -204,7 +204,7 @@ test("compressed scheduled records count towards the producer's quota with their
 
 test('a request cannot make the broker hold all of its expanded batches at once', async () => {
   const broker = await start();
-  await broker.createTopic('wide', { partitions: 6 });
+  await broker.createTopic('wide', { numPartitions: 6 });
   const client = await RawClient.connect(broker.port);
   onTestFinished(() => client.close());
   // These batches expand to 250 KB, which is little enough to prepare all of them before the first is stored.

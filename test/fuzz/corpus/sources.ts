@@ -17,6 +17,10 @@ import { buildLegacy } from '../../support/legacy-messages.ts';
 export interface SourceContent {
   /** The batches of each topic's only partition. */
   readonly topics: Readonly<Record<string, readonly Buffer[]>>;
+  /** How many partitions each topic claims to have. Default: 1. */
+  readonly partitions?: number;
+  /** Replaces the responses to some requests, by the request's name. */
+  readonly responses?: Readonly<Record<string, (request: never) => object>>;
   /** Replaces an encoded response, for example with a corrupted one. */
   readonly tamper?: (frame: Buffer, response: Message) => Buffer;
 }
@@ -83,6 +87,31 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
   }),
   'many legacy messages': () => ({ topics: { data: repeated(legacy(MIB), 20) }, problem: null }),
   'many batches': () => ({ topics: { data: repeated(buildBatch([recordOf('', 0)]), 25_000) }, problem: null }),
+  'too many partitions': () => ({
+    topics: { a: [], b: [], data: [] },
+    partitions: 9000,
+    problem: /at most 20000 partitions, not 27000/,
+  }),
+  'endless configs': () => ({
+    topics: Object.fromEntries(times(2000, (i) => [`t${i}`, []])),
+    responses: {
+      DescribeConfigsRequest: ({ resources }: { resources: object[] }) => {
+        const configs = times(4, (i) => ({ name: `c${i}`, value: 'x'.repeat(30_000), configSource: 1 }));
+        return { results: resources.map((resource) => ({ ...resource, configs })) };
+      },
+    },
+    problem: /more than 64 MiB of metadata/,
+  }),
+  'wildcard ACLs for many topics': () => ({
+    topics: { a: [], b: [], data: [] },
+    responses: {
+      DescribeAclsRequest: () => {
+        const acls = times(40_000, (i) => ({ principal: `User:${i}`, host: '*', operation: 3, permissionType: 3 }));
+        return { resources: [{ resourceType: 2, resourceName: '*', patternType: 3, acls }] };
+      },
+    },
+    problem: /too many ACLs/,
+  }),
   'an enormous response': () => ({
     topics: { data: [buildBatch([recordOf('k', 1)])] },
     tamper: (frame, { name }) => (name === 'FetchResponse' ? Buffer.concat([frame, Buffer.alloc(65 * MIB)]) : frame),
@@ -91,7 +120,12 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
 };
 
 /** Starts a server on loopback that acts as a one-broker cluster without groups or ACLs. */
-export async function startSource({ topics, tamper = (frame) => frame }: SourceContent) {
+export async function startSource({
+  topics,
+  partitions: partitionCount = 1,
+  responses,
+  tamper = (frame) => frame,
+}: SourceContent) {
   const logs = new Map(
     Object.entries(topics).map(([name, stored]) => [name, stored.map((bytes) => new BatchView(bytes))]),
   );
@@ -124,7 +158,7 @@ export async function startSource({ topics, tamper = (frame) => frame }: SourceC
       brokers: [{ nodeId: 0, host: '127.0.0.1', port }],
       topics: (request.topics?.map(({ name }) => name) ?? [...logs.keys()]).map((name) =>
         logs.has(name)
-          ? { name, partitions: [{ partitionIndex: 0, leaderId: 0, replicaNodes: [0], isrNodes: [0] }] }
+          ? { name, partitions: times(partitionCount, (partitionIndex) => ({ partitionIndex, leaderId: 0 })) }
           : { name, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
       ),
     }),
@@ -148,6 +182,7 @@ export async function startSource({ topics, tamper = (frame) => frame }: SourceC
         })),
       })),
     }),
+    ...responses,
   };
   const serve = (socket: Socket, frame: Buffer): void => {
     const { apiKey, apiVersion } = peekRequest(frame);
