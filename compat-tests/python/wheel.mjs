@@ -55,6 +55,9 @@ export async function wheelScenarios(out, home, isFull) {
   ]);
   if (!isFull) return python;
   await scenario("python: the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));
+  await scenario('python: failed waits name the mistake', () =>
+    ownTests(project('findings'), 'test_findings.py', 'default'),
+  );
   await scenario('python: consumers of three client libraries stay connected across resets', () =>
     ownTests(project('running'), 'test_running_application.py', 'default'),
   );

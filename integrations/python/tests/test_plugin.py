@@ -43,6 +43,20 @@ def test_a_failed_test_shows_the_broker_log(pytester):
     result.stdout.fnmatch_lines(["*Captured Samsa log*", "{*logged-topic*"])
 
 
+def test_a_failed_test_shows_the_findings(pytester):
+    pytester.makepyfile("""
+        from confluent_kafka import Producer
+
+        def test_fails(samsa):
+            samsa.create_topic("orders", configs={"max.message.bytes": 100})
+            producer = Producer({"bootstrap.servers": samsa.bootstrap_servers})
+            producer.produce("orders", b"x" * 1000)
+            producer.flush()
+            assert samsa.records("orders")
+    """)
+    pytester.runpytest_subprocess().stdout.fnmatch_lines(["*Samsa findings*", "warning (record-rejected): *"])
+
+
 def test_a_fault_that_never_fired_fails_its_own_test_only(pytester):
     pytester.makepyfile("""
         import pytest

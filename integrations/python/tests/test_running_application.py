@@ -119,6 +119,7 @@ def test_a_connected_consumer_receives_each_record_once_and_in_order(broker, app
                 if application is not confluent_assigned:
                     assert broker.wait_for_group("billing") == {("orders", 0): count}
             assert received == orders
+            broker.assert_no_findings()
 
 
 def test_a_consumer_that_is_no_longer_polled_leaves_no_trace(samsa):

@@ -1,6 +1,7 @@
 """A Kafka broker for tests. Use the `samsa` fixture of pytest, or `start_broker` and `start_cluster`."""
 
 from ._broker import Broker, Clock, Cluster, Node, PartitionInfo, QueueCounts, Transaction, start_broker, start_cluster
+from ._diagnostics import Client, Finding, TracedRequest
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Fault, Faults
 from ._process import find_executable
@@ -8,10 +9,12 @@ from ._records import NewRecord, Record, RecordMetadata
 
 __all__ = [
     "Broker",
+    "Client",
     "Clock",
     "Cluster",
     "Fault",
     "Faults",
+    "Finding",
     "NewRecord",
     "Node",
     "PartitionInfo",
@@ -21,6 +24,7 @@ __all__ = [
     "SamsaAssertionError",
     "SamsaError",
     "SamsaTimeoutError",
+    "TracedRequest",
     "Transaction",
     "find_executable",
     "start_broker",

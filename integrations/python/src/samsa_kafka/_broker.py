@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, Literal, TypeVar
 
+from ._diagnostics import Client, Finding, TracedRequest, decode
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Faults
 from ._process import Duration, Process, milliseconds
@@ -282,7 +283,8 @@ class Broker:
                 records = self.wait_for_records(topic, len(records) + 1, timeout=max(0, deadline - time.monotonic()))
             except SamsaTimeoutError as late:
                 message = f"none of the {len(records)} records in {topic} matches; the last is {records[-1]}"
-                raise SamsaTimeoutError(message, late.error) from None
+                # The lines after the count are the findings.
+                raise SamsaTimeoutError("\n".join([message, *str(late).splitlines()[1:]]), late.error) from None
         return found
 
     def wait_for_records(self, topic: str, count: int = 1, *, timeout: Duration | None = None) -> list[Record]:
@@ -307,6 +309,48 @@ class Broker:
         __tracebackhide__ = True
         counts = self._wait("queues", queue, timeout=timeout)
         return QueueCounts(counts["waiting"], counts["active"], counts["delayed"], counts["dead"])
+
+    def findings(self, *, cleared: bool = False) -> list[Finding]:
+        """The application's likely mistakes. With `cleared`, also those that have ended since the last reset."""
+        return [decode(Finding, each) for each in self._call("GET", "findings", cleared=_flag(cleared))["findings"]]
+
+    def assert_no_findings(self, *, ignore: Iterable[str] = ()) -> None:
+        """Raises `SamsaAssertionError` if there was a warning since the last reset, unless `ignore` has its code."""
+        __tracebackhide__ = True
+        try:
+            self._call("POST", "findings", "verify", ignore=[ignore] if isinstance(ignore, str) else list(ignore))
+        except SamsaError as failure:
+            if failure.error is None:
+                raise
+            raise SamsaAssertionError(str(failure), failure.error) from None
+
+    def clients(self) -> list[Client]:
+        """The clients that are connected, or were within the last minute."""
+        return [decode(Client, each) for each in self._call("GET", "clients")["clients"]]
+
+    def trace(
+        self,
+        *,
+        api: str | None = None,
+        client_id: str | None = None,
+        topic: str | None = None,
+        group: str | None = None,
+        after: int | None = None,
+        skip_idle: bool = False,
+    ) -> list[TracedRequest]:
+        """The requests of clients since the last reset, oldest first. The broker keeps the latest 10,000.
+
+        Args:
+            api: Kafka's name for the API, such as `Produce`.
+            client_id: The client's `client.id`.
+            topic: A topic that the request names.
+            group: The group that the request names. Fetch and Produce name none.
+            after: Selects requests with a higher `sequence`.
+            skip_idle: Omits successful heartbeats, and fetches that return nothing.
+        """
+        selectors = {"api": api, "clientId": client_id, "topic": topic, "groupId": group, "after": after}
+        requests = self._call("GET", "trace", skipsIdle=_flag(skip_idle), **selectors)["requests"]
+        return [decode(TracedRequest, {**each, **each["client"]}) for each in requests]
 
     def redeliver(
         self, group: str, topic: str | None = None, partition: int | None = None, offset: int | None = None
@@ -395,6 +439,10 @@ def _arguments(configs: Configs | None, init: str | os.PathLike[str] | None) -> 
 
 def _texts(configs: Configs | None) -> dict[str, str]:
     return {key: str(each).lower() if isinstance(each, bool) else str(each) for key, each in (configs or {}).items()}
+
+
+def _flag(is_set: bool) -> str | None:
+    return "true" if is_set else None
 
 
 def _node_id(node: Node | int) -> int:

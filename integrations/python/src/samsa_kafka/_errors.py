@@ -10,7 +10,7 @@ class SamsaError(Exception):
 
 
 class SamsaAssertionError(SamsaError, AssertionError):
-    """An injected fault never fired, or its callback raised an exception."""
+    """An injected fault never fired, its callback raised an exception, or there are unexpected findings."""
 
 
 class SamsaTimeoutError(SamsaError, TimeoutError):

@@ -1,13 +1,14 @@
 """The pytest fixtures. Each process, including each xdist worker, starts its own brokers when a test needs them."""
 
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from traceback import format_exception
 from typing import Any
 
 import pytest
 
 from ._broker import DEFAULT_TIMEOUT_S, Broker, Cluster, start_broker, start_cluster
-from ._errors import SamsaAssertionError
+from ._errors import SamsaAssertionError, SamsaError
 
 _BROKERS = pytest.StashKey[set[Broker]]()
 
@@ -49,7 +50,7 @@ def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Fails a test whose faults never fired, and adds the broker's log to the report of a failed test."""
+    """Fails a test whose faults never fired, and adds the broker's findings and log to the report of a failed test."""
     report = (yield).get_result()
     if report.when == "setup" and report.passed:
         return
@@ -63,8 +64,17 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
                 report.outcome, report.longrepr = "failed", problem
             else:
                 report.sections.append(("Samsa faults", problem))
-        if report.failed and broker.log:
-            report.sections.append(("Captured Samsa log", broker.log))
+        if report.failed:
+            report.sections.extend(_sections(broker))
+
+
+def _sections(broker: Broker) -> Iterator[tuple[str, str]]:
+    # A broker that is closed or has crashed still has a log.
+    with suppress(SamsaError):
+        if findings := broker.findings(cleared=True):
+            yield "Samsa findings", "\n".join(map(str, findings))
+    if broker.log:
+        yield "Captured Samsa log", broker.log
 
 
 def _prepare(broker: Broker, request: pytest.FixtureRequest) -> None:

@@ -66,6 +66,10 @@ record Json(Object value) {
     return ((List<?>) fields().get(name)).stream().map(Json::new).map(read).toList();
   }
 
+  List<String> strings(String name) {
+    return list(name, each -> (String) each.value());
+  }
+
   private static final class Parser {
     private final String text;
     private int at;

@@ -27,6 +27,7 @@ import java.util.function.UnaryOperator;
  * {@link SamsaTest} or {@link #builder()}.
  *
  * <p>All methods are thread-safe, and throw {@link SamsaException} if the broker rejects them or a wait times out.
+ * The message of a timeout ends with the {@link #findings()} that may explain it.
  */
 public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   final SamsaProcess process;
@@ -116,7 +117,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /** Returns the names of all topics except system topics. */
   public List<String> topics() {
-    return process.get("/topics").list("topics", name -> (String) name.value());
+    return process.get("/topics").strings("topics");
   }
 
   /** Creates a topic. */
@@ -226,6 +227,40 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   public QueueCounts waitForQueue(String queue) {
     var json = process.await("/queues/" + encode(queue) + "/wait", waitTimeout);
     return new QueueCounts(json.number("waiting"), json.number("active"), json.number("delayed"), json.number("dead"));
+  }
+
+  /** Returns the application's likely mistakes at this moment. */
+  public List<Finding> findings() {
+    return process.get("/findings").list("findings", Finding::of);
+  }
+
+  /**
+   * Checks that there has been no warning since the last reset, even one that has ended. Notes never count.
+   *
+   * @param ignoredCodes the codes of expected warnings, such as {@code producer-fenced}
+   * @throws AssertionError with the warnings, or if a code is unknown
+   */
+  public void assertNoFindings(String... ignoredCodes) {
+    try {
+      process.post("/findings/verify", "ignore", List.of(ignoredCodes));
+    } catch (SamsaException e) {
+      if (e.error() == null) throw e;
+      throw new AssertionError(e.getMessage());
+    }
+  }
+
+  /** Returns the clients that are connected, or were within the last minute. */
+  public List<ConnectedClient> clients() {
+    return process.get("/clients").list("clients", ConnectedClient::of);
+  }
+
+  /**
+   * Returns the requests of clients since the last reset, oldest first. The broker keeps the latest 10,000.
+   *
+   * <pre>{@code samsa.trace(TracedRequest.all().api("OffsetCommit").group("billing"));}</pre>
+   */
+  public List<TracedRequest> trace(TracedRequest.Filter filter) {
+    return process.get("/trace" + filter.query()).list("requests", TracedRequest::of);
   }
 
   /** Returns the leader of a partition. Waits for an election if there is no reachable leader. */
