@@ -7,14 +7,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// franz-go joins and heartbeats on different connections, unlike the other clients.
+// franz-go joins and heartbeats on different connections, unlike the other clients. It also refuses a topic whose ID
+// has changed, so docs/recipes.md recommends protocol versions that have no topic IDs.
 func TestAConnectedConsumerReceivesEachRecordOnceAfterAReset(t *testing.T) {
 	samsa := Samsa(t)
 	samsa.Post(t, "/topics", Fields{"name": "orders"}, nil)
 	consumer := connect(t, samsa, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
-		kgo.HeartbeatInterval(1500*time.Millisecond), kgo.DisableAutoCommit())
+		kgo.HeartbeatInterval(1500*time.Millisecond), kgo.DisableAutoCommit(), kgo.MaxVersions(kversion.V2_7_0()))
 	for round, count := range []int{1, 3, 2} {
 		if round > 0 {
 			samsa.Post(t, "/reset", Fields{}, nil)
