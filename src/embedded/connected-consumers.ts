@@ -70,6 +70,8 @@ interface RunningReset {
 export interface ResetSteps {
   /** Removes all data, and creates the declared topics. */
   wipe(): Promise<void>;
+  /** Runs if consumers stay connected, once their topics exist again and before they can see them. */
+  recreated?(): Promise<void>;
   /** Writes the declared records. */
   seed(): Promise<void>;
 }
@@ -96,7 +98,7 @@ export class ConnectedConsumers {
    * Resets the broker once the consumers have given up their partitions, and so have finished their handlers. Those
    * that ask to rejoin find their topics empty, and start at offset 0 whatever their `auto.offset.reset` is.
    */
-  async reset(link: EmbeddedLink, { wipe, seed }: ResetSteps): Promise<void> {
+  async reset(link: EmbeddedLink, steps: ResetSteps): Promise<void> {
     const startedAtMs = this.#clock.monotonic();
     const reset: RunningReset = { startedAtMs, done: new Signal(), interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
@@ -111,12 +113,12 @@ export class ConnectedConsumers {
           if (position.offset !== 0) reset.rewinding.add(rewindKey(clientId, position));
         }
       }
-      if (names.size === 0) await wipe();
-      else await wipeAndRecreate(link, reset, [...names], wipe);
+      if (names.size === 0) await steps.wipe();
+      else await wipeAndRecreate(link, reset, [...names], steps);
       // Without a group, only OFFSET_OUT_OF_RANGE moves a consumer, so the logs must stay empty until it has fetched.
       const rewoundAtMs = this.#clock.monotonic() + REACTION_TIMEOUT_MS;
       await this.#waitUntil(() => (reset.rewinding.size > 0 ? rewoundAtMs : 0));
-      await seed();
+      await steps.seed();
       await Promise.all(groups.map((members) => commitStart(link, members)));
     } finally {
       this.#reset = undefined;
@@ -280,13 +282,14 @@ async function wipeAndRecreate(
   link: EmbeddedLink,
   reset: RunningReset,
   names: readonly string[],
-  wipe: ResetSteps['wipe'],
+  steps: ResetSteps,
 ): Promise<void> {
   const topics = await existingTopics(link, names);
   reset.recreated = new Signal();
-  await wipe();
+  await steps.wipe();
   // Creation fails for a declared topic, which exists already.
   if (topics.length > 0) await link.createTopics(topics);
+  await steps.recreated?.();
   reset.recreated.raise();
 }
 

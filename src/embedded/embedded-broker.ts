@@ -234,7 +234,10 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     await http?.reset();
     await this.#consumers.reset(client, {
       wipe: () => this.#wipe(),
-      seed: async () => this.#init?.apply(broker, initOptions),
+      seed: async () => {
+        await this.#init?.apply(broker, initOptions);
+        this.forgetDiagnostics();
+      },
     });
   }
 
@@ -248,7 +251,6 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       createMissingTopics(client, this.#topics),
     ]);
     this.#earlierTopics.add(gone);
-    this.forgetDiagnostics();
   }
 
   /**

@@ -192,6 +192,24 @@ describe('reset with connected consumers', () => {
     ]);
   });
 
+  test('of a cluster does not lower the leader epoch of a consumed topic, which librdkafka would ignore', async () => {
+    const cluster = await startCluster({ brokers: 1, topics: { orders: 1 } });
+    onTestFinished(() => cluster.close());
+    const leaderEpoch = async () => (await cluster.getTopicMetadata('orders')).partitions[0]!.leaderEpoch;
+    await cluster.restart(1);
+    await cluster.produce('orders', { value: 'tea' });
+    await cluster.committedOffsets(groupId);
+    const before = await leaderEpoch();
+    expect(before).toBeGreaterThan(0);
+    const { client, identity } = await member(cluster.bootstrapServers);
+
+    const reset = cluster.reset();
+    await expect.poll(async () => (await client.request(api.heartbeat, 2, identity)).errorCode).toBe(UNKNOWN_MEMBER_ID);
+    await Promise.all([join(client), reset]);
+    expect(await leaderEpoch()).toBe(before);
+    expect(await cluster.produce('orders', { value: 'milk' })).toMatchObject({ offset: 0 });
+  });
+
   test('fails one fetch of a member in each partition, which makes kafkajs rejoin before its heartbeat', async () => {
     const broker = await started();
     await broker.createTopic('orders');

@@ -122,6 +122,28 @@ def test_a_connected_consumer_receives_each_record_once_and_in_order(broker, app
             broker.assert_no_findings()
 
 
+@pytest.mark.parametrize("application", [confluent, kafka_python, aio])
+def test_a_connected_consumer_outlives_a_test_that_killed_its_brokers(samsa_cluster, application):
+    cluster = samsa_cluster
+    cluster.produce("orders", "first")
+    received = []
+    with running(application, cluster, "earliest", received.append):
+        cluster.wait_for_group("billing")
+        # The consumer sees a higher leader epoch than the next topic will have, and then loses its coordinator.
+        leader = cluster.leader_of("orders")
+        cluster.restart(leader)
+        cluster.produce("orders", "second")
+        cluster.wait_for_group("billing")
+        cluster.kill(cluster.leader_of("__consumer_offsets"))
+
+        cluster.reset()
+        received.clear()
+        cluster.produce_many("orders", ["a", "b", "c"])
+        assert cluster.wait_for_group("billing") == {("orders", 0): 3}
+        wait_until(lambda: b"c" in received)
+        assert received == [b"a", b"b", b"c"]
+
+
 def test_a_consumer_that_is_no_longer_polled_leaves_no_trace(samsa):
     samsa.produce("orders", "tea")
     configs = {"group.id": "billing", "auto.offset.reset": "earliest", "heartbeat.interval.ms": HEARTBEAT_MS}

@@ -19,8 +19,8 @@ import { dataSafetyProblems } from '../health/data-safety.ts';
 import { brokerDiskProblems } from '../health/disk-problems.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
 import { tierProblems } from '../health/tier-problems.ts';
-import { resetMetadata } from '../metadata/control/reset-control.ts';
-import type { Endpoint } from '../metadata/image/image.ts';
+import { resetMetadata, restoreLeaderEpochs } from '../metadata/control/reset-control.ts';
+import type { Endpoint, MetadataImage } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import { type Activity, watchActivity } from '../metrics/activity.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
@@ -113,6 +113,13 @@ export class Broker {
     this.diagnostics.reset();
     this.#opened.localClients.throttles.clear();
     return topics;
+  }
+
+  /** After a reset, raises the leader epochs of recreated topics to those in `before`. Needs the active controller. */
+  async restoreLeaderEpochs(before: MetadataImage): Promise<void> {
+    const { metadata } = this.#opened.parts;
+    await metadata.controller.write((state) => restoreLeaderEpochs(state, before));
+    await metadata.caughtUp();
   }
 
   /**

@@ -272,11 +272,19 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     if (this.#wasIsolatedSinceReset) await this.#renewSessions();
     await this.#complete();
     await Promise.all(nodes.map((node) => node.resetHttp()));
+    let before: MetadataImage;
     await consumers.reset(this.#link, {
-      wipe: () => this.#wipe(),
-      seed: async () => {
+      wipe: () => {
+        before = this.#image();
+        return this.#wipe();
+      },
+      recreated: async () => {
+        await (await this.#activeNode(START_TIMEOUT_MS)).broker.restoreLeaderEpochs(before);
         await this.#awaitMetadataSync();
+      },
+      seed: async () => {
         await this.#applyInit(await this.#activeNode(START_TIMEOUT_MS));
+        this.forgetDiagnostics();
       },
     });
   }
@@ -295,7 +303,6 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     // Wait until all brokers have the new metadata. Otherwise a broker could still report the records of a deleted
     // topic, and the init state's records would not be written.
     await this.#awaitMetadataSync();
-    this.forgetDiagnostics();
   }
 
   async #applyInit(node: ClusterNode): Promise<void> {

@@ -50,3 +50,22 @@ export function resetMetadata(
   for (const tokenId of tokens.keys()) records.push(writer.write('RemoveDelegationTokenRecord', { tokenId }));
   return { records, response: topics.map(({ name }) => name), writing: ATOMIC };
 }
+
+/**
+ * Gives the partitions of recreated topics at least the leader epochs that they had in `before`. librdkafka keeps a
+ * partition's epoch even if the topic ID changes, and ignores all metadata with a lower one.
+ */
+export function restoreLeaderEpochs(state: MetadataImage, before: MetadataImage): Decision<void> {
+  const writer = new RecordWriter(state);
+  const records: MetadataRecord[] = [];
+  for (const { name, id: topicId, partitions } of state.topicsByName.values()) {
+    for (const { partition: partitionId, leader, leaderEpoch } of partitions.values()) {
+      const wanted = before.topicsByName.get(name)?.partitions.get(partitionId)?.leaderEpoch ?? 0;
+      // A record that names a leader bumps the epoch, even if the leader stays the same.
+      for (let epoch = leaderEpoch; epoch < wanted; epoch++) {
+        records.push(writer.write('PartitionChangeRecord', { topicId, partitionId, leader }));
+      }
+    }
+  }
+  return { records, response: undefined, writing: ATOMIC };
+}
