@@ -33,7 +33,9 @@ def confluent(servers, reset, handle, stop, configs=None, partition=None):
 
 
 def confluent_cooperative(*arguments):
-    confluent(*arguments, {"heartbeat.interval.ms": HEARTBEAT_MS, "partition.assignment.strategy": "cooperative-sticky"})
+    confluent(
+        *arguments, {"heartbeat.interval.ms": HEARTBEAT_MS, "partition.assignment.strategy": "cooperative-sticky"}
+    )
 
 
 def confluent_kip_848(*arguments):
