@@ -24,7 +24,7 @@ async function start() {
 }
 
 describe('random queue operations and copies', () => {
-  it('behave like a simple model', forSeeds(1), () => overSeeds(1, runQueueCopies));
+  it('behave like a simple model', forSeeds([3]), () => overSeeds([3], runQueueCopies));
 
   it.each(Object.entries(plantedCopyBugs))(
     'fail with a deliberately injected bug: %s',

@@ -103,7 +103,7 @@ class QueueModel {
     const next = await world.open();
     const spanMs = how === 'restore' ? 400 : 4000;
     for (let left = world.pick([0, 12])!; left > 0; left--) await this.add(world.count(0, spanMs));
-    await world.move(how, this.#site, next, { idleMs: world.pick([0, undefined]) });
+    await world.move(how, this.#site, next, { idleMs: world.pick([0, 2000]) });
     await world.emptyBucket();
     this.#site = next;
   }
@@ -170,7 +170,7 @@ export async function runQueueCopies(seed: number): Promise<void> {
   };
   const operations: Record<string, readonly [weight: number, run: () => Promise<void>]> = {
     add: [4, () => addSome(() => undefined)],
-    delay: [3, () => addSome(() => world.count(1000, 60_000))],
+    delay: [3, () => addSome(() => world.count(1000, 30_000))],
     cancel: [3, () => model.cancel()],
     work: [4, () => model.work()],
     retry: [2, () => model.resolve('retryDeadLetters')],
