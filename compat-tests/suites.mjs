@@ -69,6 +69,17 @@ export const suites = {
     programs: ['findings/findings.mjs'],
     short: '--short',
   },
+  chaos: {
+    does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes; its guide runs as written',
+    tier: 'gate',
+    programs: ['chaos/chaos.mjs', 'chaos/guide.mjs'],
+    short: '--short',
+  },
+  'chaos-kafka': {
+    does: 'the bugs that `samsa chaos` finds also lose or duplicate records on Apache Kafka',
+    tier: 'nightly',
+    programs: ['chaos/apache-kafka.mjs'],
+  },
   embedded: {
     does: 'the published package, installed in a separate project',
     tier: 'gate',

@@ -51,6 +51,8 @@ const topLevelRules: ImportRules = {
   embedded: belowEntryPoints,
   'index.ts': [...belowEntryPoints, 'embedded'],
   cli: [...belowEntryPoints, 'embedded', 'index.ts'],
+  // `samsa chaos` reaches the broker only through the control interface.
+  'cli/chaos': [...shared, 'cli'],
   'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
   'sandbox-worker.ts': [...configured, 'services'],
 };
@@ -124,7 +126,7 @@ const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts'],
+  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'cli/chaos/test-broker.ts'],
   https: ['services/http', 'common/platform'],
   http2: [],
   worker_threads: ['common/platform'],

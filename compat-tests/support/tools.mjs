@@ -196,6 +196,17 @@ export function faultsClassPath() {
   return compiledJava('java-faults', [folder('java', 'Commands.java'), folder('faults', 'Workload.java')]);
 }
 
+/** The class path of Kafka's jars and of the billing service that `samsa chaos` tests. */
+export function chaosClassPath() {
+  return compiledJava('java-chaos', [folder('chaos', 'Billing.java')]);
+}
+
+/** The class path of the Kafka Streams jars and of the application that `samsa chaos` tests. */
+export function chaosStreamsClassPath() {
+  const libsOf = folder('transactions', 'streams.pom.xml');
+  return compiledJava('java-chaos-streams', [folder('chaos', 'Sales.java')], { libsOf });
+}
+
 /** The class path of the Kafka Streams jars and of the test application. */
 export function streamsClassPath() {
   const sources = ['WordCount.java', 'Words.java'].map((file) => folder('transactions', file));

@@ -46,7 +46,8 @@ const startApart = {
   name: 'start-apart',
   setup(build) {
     build.onResolve({ filter: /^\.\/start\.ts$/ }, () => ({ path: './start.js', external: true }));
-    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: './test-mode.js', external: true }));
+    // `samsa chaos` imports it from dist/chunks/.
+    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: '../cli/test-mode.js', external: true }));
   },
 };
 

@@ -5,6 +5,7 @@ import { type Command, Help } from 'commander';
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
     'Everyday commands:': 'start topic produce consume tail group',
+    'Testing:': 'chaos',
     'Queues and schemas:': 'queue cancel schema',
     'Configuration and security:': 'config user acl',
     'Cluster operations:': 'cluster backup restore mirror format',
@@ -36,6 +37,11 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa start --brokers 3 --data-dir ./cluster',
     'samsa start --join kafka1.example.com',
     'samsa start --test --init samsa.yaml',
+  ],
+  chaos: [
+    'samsa chaos --init orders.yaml -- python billing.py',
+    'samsa chaos --init orders.yaml --exactly-once --junit chaos.xml -- java -jar billing.jar',
+    "samsa chaos --init orders.yaml --before 'rm -f billing.db' --check 'python check.py' -- python billing.py",
   ],
   'topic list': ['samsa topic list', 'samsa topic list --internal --json'],
   'topic describe': ['samsa topic describe orders'],

@@ -87,6 +87,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
   if (name !== 'start') {
     addFileCommands(program);
     addDumpLogCommand(program);
+    (await import('./chaos/command.ts')).addChaosCommand(program);
     const { addClientCommands, processEnvironment } = await import('./commands/commands.ts');
     const done = (exitCode: number): void => {
       process.exitCode = exitCode;

@@ -8,13 +8,14 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { writeInt64 } from '../../../protocol/wire/integers.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { batchFault } from '../../broker/log/appends/batch-fault.ts';
+import { counted } from '../counted.ts';
 import { batchLine } from './batch-line.ts';
 import { type FoundBatch, type WalkEnd, walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';
 import type { Decoder } from './decoders.ts';
 import { javaJson, javaJsonText } from './java-text.ts';
 import type { KafkaReport } from './kafka-report.ts';
-import { counted, Faults, type Verdict } from './verdict.ts';
+import { Faults, type Verdict } from './verdict.ts';
 
 export interface LogOptions extends RecordOptions {
   readonly isDeepIteration: boolean;

@@ -3,11 +3,12 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
 import { TimeIndex } from '../../broker/log/segments/time-index.ts';
+import { counted } from '../counted.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';
 import type { KafkaReport } from './kafka-report.ts';
-import { counted, Faults, type Verdict } from './verdict.ts';
+import { Faults, type Verdict } from './verdict.ts';
 
 const OFFSET_ENTRY_BYTES = 8;
 

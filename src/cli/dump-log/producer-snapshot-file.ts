@@ -3,8 +3,9 @@ import { producerSnapshot } from '../../../protocol/schema/records/producer-snap
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { decodeProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
+import { counted } from '../counted.ts';
 import { optionalLong } from './java-text.ts';
-import { counted, type Verdict } from './verdict.ts';
+import type { Verdict } from './verdict.ts';
 
 const VERSION = 1;
 const VERSION_BYTES = 2;

@@ -15,7 +15,8 @@ import {
 } from '../../broker/log/directories/file-names.ts';
 import { META_PROPERTIES, parseMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
 import { parseQuorumState } from '../../broker/raft/quorum-state.ts';
-import { counted, type Verdict } from './verdict.ts';
+import { counted } from '../counted.ts';
+import type { Verdict } from './verdict.ts';
 
 export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string, Verdict>;
 

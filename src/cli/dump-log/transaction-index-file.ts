@@ -1,7 +1,8 @@
 /** Dumps a `.txnindex` file: the aborted transactions of a segment. */
 import { TransactionIndex } from '../../broker/log/segments/transaction-index.ts';
+import { counted } from '../counted.ts';
 import { int64Text } from './java-text.ts';
-import { counted, Faults, type Verdict } from './verdict.ts';
+import { Faults, type Verdict } from './verdict.ts';
 
 const ENTRY_BYTES = 34;
 const VERSION = 0;

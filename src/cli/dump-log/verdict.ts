@@ -38,11 +38,6 @@ export class Faults {
   }
 }
 
-/** Formats a count with its noun: `1 record`, `2 records`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}
-
 /** Formats a file's validation result as a human-readable line, such as `verdict: FILE: ok, …`. */
 export function formatVerdict(path: string, { faults, content, remedy }: Verdict): string {
   if (faults.length === 0) return `verdict: ${path}: ok, ${content}`;

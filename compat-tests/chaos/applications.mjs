@@ -1,0 +1,33 @@
+/** The applications of the `chaos` suite: the same billing service in three clients, each with and without a bug. */
+import { quickJvm } from '../support/jvm.mjs';
+import { chaosClassPath, chaosStreamsClassPath, folder, pythonWith } from '../support/tools.mjs';
+
+/** The keys of the records in orders.yaml. */
+export const ORDERS = Array.from({ length: 8 }, (_, index) => `order-${index + 1}`);
+
+/**
+ * For each design, what its buggy version does wrong, and the `problem` that must be reported. `judge` is how a user
+ * would state the expected result; it says nothing about faults.
+ */
+export const designs = {
+  'commit-first': { bug: 'commits before processing', problem: 'lost' },
+  'worker-pool': { bug: 'auto-commits with a worker pool', problem: 'lost' },
+  'no-flush': { bug: 'does not flush before committing', problem: 'lost' },
+  'no-flush-on-exit': { bug: 'does not flush before exiting', problem: 'lost' },
+  // The database is a directory with one file per row. The fixed version names the file after the order.
+  database: { bug: 'writes to a database without idempotence', problem: 'check-failed', judge: 'check' },
+  'outside-transaction': {
+    bug: 'commits offsets outside the transaction',
+    problem: 'duplicated',
+    judge: 'exactly-once',
+  },
+};
+
+/** For each client, the command that takes a design and `buggy` or `fixed`. */
+export const clients = {
+  librdkafka: () => [pythonWith('librdkafka'), folder('chaos', 'billing.py')],
+  kafkajs: () => [process.execPath, folder('chaos', 'billing.mjs')],
+  java: () => ['java', ...quickJvm, '-cp', chaosClassPath(), 'Billing'],
+};
+
+export const streams = () => ['java', ...quickJvm, '-cp', chaosStreamsClassPath(), 'Sales'];

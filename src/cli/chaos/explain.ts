@@ -1,0 +1,127 @@
+/** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
+import { counted } from '../counted.ts';
+import type { Entry } from './history.ts';
+import type { Setup } from './options.ts';
+import type { Trial } from './plan.ts';
+import { shellLine } from './process-tree.ts';
+import type { OutputRecord } from './records.ts';
+import type { Reference } from './reference.ts';
+import type { Outcome, Problem } from './trial.ts';
+
+/** How many requests are shown before the fault, and after each action that follows. */
+const REQUESTS_BEFORE = 5;
+const REQUESTS_AFTER = 3;
+
+/** The result of one run with a fault, as in the JSON report. */
+export interface RunResult {
+  /** The value for `--replay`. */
+  readonly fault: string;
+  readonly description: string;
+  readonly status: Outcome['status'];
+  readonly problem: Problem | null;
+  /** For example `3 records lost`. Empty if there is nothing to report. */
+  readonly summary: string;
+  readonly durationMs: number;
+  readonly missing: readonly OutputRecord[];
+  readonly unexpected: readonly OutputRecord[];
+  readonly duplicates: readonly OutputRecord[];
+  readonly notes: readonly string[];
+  /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty unless the run failed. */
+  readonly timeline: readonly string[];
+  readonly log: readonly string[];
+  readonly likelyMistake: string | null;
+  readonly replay: string;
+}
+
+export function explain(setup: Setup, reference: Reference, outcome: Outcome, durationMs: number): RunResult {
+  const { trial, status, problem, missing, unexpected, duplicates, notes, log } = outcome;
+  return {
+    fault: trial.id,
+    description: trial.description,
+    status,
+    problem,
+    summary: summaryOf(outcome),
+    durationMs: Math.round(durationMs),
+    missing,
+    unexpected,
+    duplicates,
+    notes,
+    timeline: problem === null ? [] : excerptOf(outcome.timeline),
+    log,
+    likelyMistake: problem === null ? null : likelyMistake(problem, trial, reference),
+    replay: replayCommand(setup, trial),
+  };
+}
+
+function summaryOf({ problem, missing, unexpected, duplicates }: Outcome): string {
+  if (problem === 'check-failed') return 'the check failed';
+  if (problem === 'no-recovery') return 'the application did not recover';
+  const parts = [
+    [missing, problem === 'lost' ? 'lost' : 'missing'],
+    [unexpected, 'unexpected'],
+    [duplicates, 'duplicated'],
+  ] as const;
+  return parts
+    .flatMap(([{ length }, what]) => (length === 0 ? [] : [`${counted(length, 'record')} ${what}`]))
+    .join(', ');
+}
+
+function excerptOf(timeline: readonly Entry[]): string[] {
+  const firstAction = timeline.findIndex(({ isAction }) => isAction);
+  let sinceAction = 0;
+  return timeline.flatMap(({ text, isAction }, index) => {
+    if (index < firstAction) return index >= firstAction - REQUESTS_BEFORE ? [text] : [];
+    sinceAction = isAction ? 0 : sinceAction + 1;
+    if (isAction) return [`-- ${text}`];
+    return sinceAction <= REQUESTS_AFTER ? [text] : sinceAction === REQUESTS_AFTER + 1 ? ['…'] : [];
+  });
+}
+
+const EARLY_COMMIT =
+  'Offsets are committed before the work is done: the application commits before processing, auto-commits while ' +
+  'workers are still busy, or does not flush its producer first. Commit a record only after its output has been ' +
+  'acknowledged.';
+const REPEATED_EFFECT =
+  'Records are delivered again after this fault, and processing them twice changes the result. Make the write ' +
+  'idempotent, for example with a unique key, or store the offset in the same database transaction.';
+
+function likelyMistake(problem: Problem, { fault, moment }: Trial, { isTransactional, profile }: Reference): string {
+  const isRetry = (fault === 'lose-response' || fault === 'move-leader') && moment === 'after-produce';
+  switch (problem) {
+    case 'no-recovery':
+      return 'The application cannot continue from the state that the fault left, such as a record that it has already stored.';
+    case 'changed':
+      return 'The output depends on state that is lost in a restart, or that changes when a record is processed again.';
+    case 'check-failed':
+      // Only these faults leave a commit in place and cut the work short.
+      return (moment === 'after-commit' && fault === 'kill') || fault === 'hold-output'
+        ? EARLY_COMMIT
+        : moment === 'before-commit' || moment === 'in-transaction'
+          ? REPEATED_EFFECT
+          : `If effects are repeated: ${REPEATED_EFFECT} If they are missing: ${EARLY_COMMIT}`;
+    case 'lost':
+      if (isRetry) return 'A failed send is ignored. Check the result of every send before committing.';
+      if (fault !== 'terminate') return EARLY_COMMIT;
+      return 'The application exits without waiting for its output. On SIGTERM, finish the work and flush the producer before the last commit.';
+    case 'duplicated':
+      if (isRetry)
+        return 'The producer resends records without idempotence. Set enable.idempotence=true, or idempotent: true in kafkajs.';
+      if (isTransactional && profile.steps.some(({ step }) => step === 'commit')) {
+        return 'Offsets are committed outside the transaction. Add them to it with sendOffsetsToTransaction, and turn off auto-commit.';
+      }
+      return isTransactional
+        ? 'Output is committed without its input offsets, or an old instance is not fenced. Send both in one transaction, with a stable transactional.id.'
+        : 'Output and offsets are not committed together. Write both in one transaction, or accept duplicates and drop --exactly-once.';
+  }
+}
+
+function replayCommand({ command, flags }: Setup, { id }: Trial): string {
+  const { init, port, set, brokers, output, ignore, check, before, settle, timeout } = flags;
+  const ms = (value: number | undefined) => (value === undefined ? undefined : `${value}ms`);
+  const values = { init, port, set, brokers, output, ignore, before, check, settle: ms(settle), timeout: ms(timeout) };
+  const given = Object.entries(values).flatMap(([name, value]) =>
+    [value ?? []].flat().flatMap((each) => [`--${name}`, String(each)]),
+  );
+  const switches = flags.exactlyOnce === true ? ['--exactly-once'] : [];
+  return shellLine(['samsa', 'chaos', ...given, ...switches, '--replay', id, '--', ...command]);
+}

@@ -1,0 +1,136 @@
+/** What an application has done in one run, according to the broker's trace. */
+import type { TracedRequest } from '../../../protocol/diagnostics.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+
+/** The kinds of requests that decide whether records are lost or repeated. */
+export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
+
+/** How often the application took a step with one API, for one topic or for any. */
+export interface StepCount {
+  readonly step: Step;
+  readonly api: string;
+  readonly topic: string | undefined;
+  count: number;
+}
+
+/** A line of the timeline: a request, or something that `samsa chaos` did. */
+export interface Entry {
+  readonly text: string;
+  readonly isAction: boolean;
+}
+
+const STEPS: Readonly<Record<string, Step>> = {
+  Fetch: 'fetch',
+  ShareFetch: 'fetch',
+  Produce: 'produce',
+  OffsetCommit: 'commit',
+  ShareAcknowledge: 'commit',
+  EndTxn: 'transaction',
+};
+const COMMITS = ['OffsetCommit', 'TxnOffsetCommit'];
+const JOINS = ['JoinGroup', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareGroupHeartbeat'];
+const TRANSACTIONAL_WRITES = ['Produce', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit'];
+/** The timeline keeps only this many requests. */
+const MAX_ENTRIES = 10_000;
+
+export class History {
+  readonly timeline: Entry[] = [];
+  readonly steps = new Map<string, StepCount>();
+  readonly apis = new Set<string>();
+  readonly joinedGroups = new Set<string>();
+  readonly committingGroups = new Set<string>();
+  readonly writtenTopics = new Set<string>();
+  readonly openTransactions = new Set<string>();
+  /** The latest committed offsets, by group and partition. Includes those of open transactions. */
+  readonly offsets = new Map<string, number | null>();
+  /** The number of requests that made progress, unlike an empty fetch or a repeated commit. */
+  progress = 0;
+  /** Whether the latest instance has fetched or produced. */
+  hasStarted = false;
+  readonly #outputs: readonly string[] | undefined;
+  readonly #connections = new Set<string>();
+  #earlierConnections: ReadonlySet<string> = new Set();
+  readonly #fetchOffsets = new Map<string, number | null>();
+
+  /** @param outputs if given, writes to other topics are not progress, because they may never end */
+  constructor(outputs: readonly string[] | undefined) {
+    this.#outputs = outputs;
+  }
+
+  get hasConnected(): boolean {
+    return this.apis.size > 0;
+  }
+
+  /** Call this before starting an instance. */
+  expectInstance(): void {
+    this.hasStarted = false;
+    this.#earlierConnections = new Set(this.#connections);
+  }
+
+  act(text: string): void {
+    this.timeline.push({ text, isAction: true });
+  }
+
+  add(request: TracedRequest): void {
+    const { api, client, topics, groupId, transactionalId, error } = request;
+    const isSystem = topics.length > 0 && topics.every((topic) => isInternalTopic(topic) || topic === SCHEMAS_TOPIC);
+    if (isSystem) return;
+    const step = STEPS[api];
+    this.apis.add(api);
+    this.#connections.add(client.connectionId);
+    if (step === 'fetch' || step === 'produce') this.hasStarted ||= !this.#earlierConnections.has(client.connectionId);
+    if (groupId !== null && JOINS.includes(api)) this.joinedGroups.add(groupId);
+    const isApplied = error === null && request.outcome === 'completed';
+    if (isApplied && groupId !== null && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(groupId);
+    if (isApplied && transactionalId !== null) {
+      if (TRANSACTIONAL_WRITES.includes(api)) this.openTransactions.add(transactionalId);
+      else if (api === 'EndTxn' || api === 'InitProducerId') this.openTransactions.delete(transactionalId);
+    }
+    if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
+    if (step !== undefined) this.#count(step, request);
+    if (!this.#isProgress(request, isApplied)) return;
+    this.progress++;
+    if (this.timeline.length < MAX_ENTRIES) this.timeline.push({ text: describe(request), isAction: false });
+  }
+
+  #count(step: Step, { api, partitions }: TracedRequest): void {
+    const withRecords = partitions.filter(({ bytes }) => bytes > 0).map(({ topic }) => topic);
+    for (const topic of step === 'fetch' || step === 'produce' ? new Set(withRecords) : [undefined]) {
+      const key = `${api} ${topic}`;
+      const counted = this.steps.get(key) ?? { step, api, topic, count: 0 };
+      counted.count++;
+      this.steps.set(key, counted);
+    }
+  }
+
+  #isProgress({ api, client, groupId, topics, partitions }: TracedRequest, isApplied: boolean): boolean {
+    const advances = (known: Map<string, number | null>, owner: string | null, found: typeof partitions): boolean =>
+      found.filter((each) => {
+        const key = `${owner} ${partitionName(each)}`;
+        const isNew = known.get(key) !== each.offset;
+        known.set(key, each.offset);
+        return isNew;
+      }).length > 0;
+    if (COMMITS.includes(api)) return !isApplied || advances(this.offsets, groupId, partitions);
+    if (api === 'Produce') return topics.some((topic) => this.#outputs?.includes(topic) ?? true);
+    if (STEPS[api] !== 'fetch') return api in STEPS || api === 'SyncGroup';
+    const withRecords = partitions.filter(({ records }) => records > 0);
+    return advances(this.#fetchOffsets, client.connectionId, withRecords);
+  }
+}
+
+function describe({ api, partitions, committed, error, outcome }: TracedRequest): string {
+  const parts = partitions.flatMap((each) => {
+    const { offset, endOffset, records } = each;
+    if (COMMITS.includes(api)) return [`${partitionName(each)} at ${offset}`];
+    if (records === 0) return [];
+    if (offset === null || endOffset === null) return [partitionName(each)];
+    return [
+      `${partitionName(each)} ${endOffset - offset > 1 ? `offsets ${offset}-${endOffset - 1}` : `offset ${offset}`}`,
+    ];
+  });
+  const what = api === 'EndTxn' ? (committed === false ? 'abort' : 'commit') : parts.join(', ');
+  const result = outcome === 'closed' ? ' (never applied)' : error === null ? '' : ` (${error})`;
+  return `${api} ${what}`.trim() + result;
+}

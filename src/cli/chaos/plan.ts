@@ -1,0 +1,126 @@
+/** Chooses the faults to try, from the requests that the application sent in the reference runs. */
+import type { Step, StepCount } from './history.ts';
+import { UntestableError } from './options.ts';
+
+interface Moment {
+  /** The request that marks the moment. The application must have taken one of these steps; the first one is used. */
+  readonly steps: readonly Step[];
+  /** Whether the broker has applied that request. */
+  readonly isAfter: boolean;
+  /** `#` stands for the number of the request. */
+  readonly text: string;
+}
+
+export const MOMENTS = {
+  'after-fetch': { steps: ['fetch'], isAfter: true, text: 'after fetch #' },
+  'before-produce': { steps: ['produce'], isAfter: false, text: 'before produce # is applied' },
+  'after-produce': { steps: ['produce'], isAfter: true, text: 'after produce # is applied' },
+  'before-commit': { steps: ['commit'], isAfter: false, text: 'before commit # is applied' },
+  'after-commit': { steps: ['commit'], isAfter: true, text: 'after commit # is applied' },
+  'in-transaction': { steps: ['transaction'], isAfter: false, text: 'inside transaction #' },
+  'after-transaction': { steps: ['transaction'], isAfter: true, text: 'after transaction # has ended' },
+  'mid-batch': { steps: ['produce', 'fetch'], isAfter: false, text: 'while it processes batch #' },
+} as const satisfies Record<string, Moment>;
+
+/** `signals` marks the faults that Windows lacks, and `group` those that need a consumer group. */
+const FAULTS = {
+  kill: { text: 'kill it', needs: [] },
+  terminate: { text: 'stop it with SIGTERM', needs: ['signals'] },
+  'hold-output': { text: 'hold its output and kill it, starting', needs: ['commits'] },
+  'lose-response': { text: 'lose the response', needs: [] },
+  rebalance: { text: 'rebalance its group', needs: ['group'] },
+  'kill-in-rebalance': { text: 'kill it during a rebalance that begins', needs: ['group'] },
+  pause: { text: 'pause it until a second instance has taken over,', needs: ['signals', 'group'] },
+  'move-leader': { text: 'move the leader', needs: [] },
+} as const;
+
+export type FaultName = keyof typeof FAULTS;
+export type MomentName = keyof typeof MOMENTS;
+
+/** The kinds of runs. Those that most often find a bug come first. */
+const KINDS: readonly (readonly [FaultName, MomentName])[] = [
+  ['kill', 'after-commit'],
+  ['kill', 'before-commit'],
+  ['hold-output', 'before-produce'],
+  ['terminate', 'before-produce'],
+  ['kill', 'in-transaction'],
+  ['kill', 'after-transaction'],
+  ['kill', 'before-produce'],
+  ['kill', 'after-produce'],
+  ['kill', 'after-fetch'],
+  ['terminate', 'after-fetch'],
+  ['lose-response', 'after-produce'],
+  ['lose-response', 'after-commit'],
+  ['lose-response', 'after-transaction'],
+  ['move-leader', 'after-produce'],
+  ['rebalance', 'mid-batch'],
+  ['kill-in-rebalance', 'mid-batch'],
+  ['pause', 'before-produce'],
+  ['pause', 'before-commit'],
+  ['pause', 'in-transaction'],
+];
+
+/** What the application does, and what the platform can do to it. */
+export interface Profile {
+  readonly steps: readonly StepCount[];
+  readonly signals: boolean;
+  readonly group: boolean;
+  readonly commits: boolean;
+}
+
+/** One fault at one moment. */
+export interface Trial {
+  /** For `--replay`, such as `kill:after-commit:1`. */
+  readonly id: string;
+  readonly description: string;
+  readonly fault: FaultName;
+  readonly moment: MomentName;
+  readonly nth: number;
+  /** The requests that mark the moment. Whichever of them first occurs for the nth time triggers the fault. */
+  readonly targets: readonly StepCount[];
+}
+
+/**
+ * By default, tries each kind at its first moment, which every run reaches however its records are batched, and then
+ * kills the application in the middle of its work. With `runs`, further rounds spread over the remaining moments.
+ */
+export function plan(profile: Profile, runs?: number): Trial[] {
+  const first = firstRound(profile);
+  const countOf = ({ targets }: Trial): number => Math.max(...targets.map(({ count }) => count));
+  const middle = first.filter((trial) => trial.fault === 'kill' && countOf(trial) > 1);
+  const trials = [...first, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
+  for (let round = 1; first.length > 0 && trials.length < (runs ?? 0); round++) {
+    // Multiples of the golden ratio fill an interval evenly.
+    const share = (round * 0.618034) % 1;
+    trials.push(...first.map((trial) => at(trial, Math.floor(share * countOf(trial)) + 1)));
+  }
+  return trials.slice(0, runs);
+}
+
+/** Throws if `id` is not the ID of a trial, whatever the application. */
+export function checkTrialId(id: string): void {
+  const kinds = KINDS.map((kind) => kind.join(':'));
+  if (kinds.includes(/^(.*):[1-9]\d{0,8}$/.exec(id)?.[1] ?? '')) return;
+  throw new UntestableError(`--replay ${id} is invalid. Use one of ${kinds.map((kind) => `${kind}:N`).join(', ')}`);
+}
+
+export function trialOf(profile: Profile, id: string): Trial {
+  const [fault, moment, nth] = id.split(':');
+  const found = firstRound(profile).find((trial) => trial.fault === fault && trial.moment === moment);
+  if (found === undefined) throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
+  return at(found, Number(nth));
+}
+
+function firstRound(profile: Profile): Trial[] {
+  return KINDS.flatMap(([fault, moment]) => {
+    const steps: readonly Step[] = MOMENTS[moment].steps;
+    const step = steps.find((each) => profile.steps.some((taken) => taken.step === each));
+    if (step === undefined || !FAULTS[fault].needs.every((need) => profile[need])) return [];
+    return [at({ fault, moment, targets: profile.steps.filter((taken) => taken.step === step) }, 1)];
+  });
+}
+
+function at({ fault, moment, targets }: Pick<Trial, 'fault' | 'moment' | 'targets'>, nth: number): Trial {
+  const description = `${FAULTS[fault].text} ${MOMENTS[moment].text.replace('#', String(nth))}`;
+  return { id: `${fault}:${moment}:${nth}`, description, fault, moment, nth, targets };
+}

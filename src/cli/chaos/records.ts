@@ -1,0 +1,168 @@
+/** Reads the committed output of a run, and compares it with that of another run. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import type { Json } from '../../../protocol/json.ts';
+import type { Run } from './run.ts';
+import { route } from './test-broker.ts';
+
+/** A record without its position and timestamp, which may differ between correct runs. Binary data is `{base64}`. */
+export interface OutputRecord {
+  readonly topic: string;
+  readonly key: Json;
+  readonly value: Json;
+  readonly headers: Readonly<Record<string, Json>>;
+}
+
+/** The records of each topic. Those of one key are in the order in which they were written. */
+export type Records = ReadonlyMap<string, readonly OutputRecord[]>;
+
+export interface Difference {
+  readonly missing: readonly OutputRecord[];
+  /** Records that the reference run never wrote. */
+  readonly unexpected: readonly OutputRecord[];
+  /** Extra copies of expected records. */
+  readonly duplicates: readonly OutputRecord[];
+}
+
+export interface Comparison {
+  /** The `--ignore` flags. */
+  readonly ignored: readonly string[];
+  /** Topics of updates, where correct runs may differ in everything but the last record of each key. */
+  readonly tables: ReadonlySet<string>;
+}
+
+export async function readRecords({ broker }: Run, topics: Iterable<string>): Promise<Records> {
+  const found = new Map<string, OutputRecord[]>();
+  for (const topic of topics) {
+    const { records } = await broker.call<{ records: OutputRecord[] }>('GET', route`/topics/${topic}/records`);
+    found.set(
+      topic,
+      records.map(({ key, value, headers }) => ({ topic, key, value, headers })),
+    );
+  }
+  return found;
+}
+
+export async function compactedTopics({ broker }: Run, topics: readonly string[]): Promise<string[]> {
+  const resources = topics.map((resourceName) => ({
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName,
+    configurationKeys: ['cleanup.policy'],
+  }));
+  type Described = { results: { resourceName: string; configs: { value: string }[] }[] };
+  const request = { api: 'DescribeConfigs', version: 4, body: { resources } };
+  const { results } = await broker.call<Described>('POST', '/requests', request);
+  return results.filter(({ configs }) => configs[0]?.value.includes('compact')).map(({ resourceName }) => resourceName);
+}
+
+export function compare(expected: Records, actual: Records, { ignored, tables }: Comparison): Difference {
+  const identify = (record: OutputRecord): string => identityOf(record, ignored);
+  const differences = Array.from(expected, ([topic, wanted]) => {
+    const found = actual.get(topic) ?? [];
+    const all = differenceOf(wanted, found, identify);
+    if (!tables.has(topic) || isEquivalent(all)) return all;
+    const latest = differenceOf(latestByKey(wanted), latestByKey(found), identify);
+    const isKeyed = wanted.every(({ key }) => key !== null);
+    return isKeyed ? latest : all;
+  });
+  return {
+    missing: differences.flatMap(({ missing }) => missing),
+    unexpected: differences.flatMap(({ unexpected }) => unexpected),
+    duplicates: differences.flatMap(({ duplicates }) => duplicates),
+  };
+}
+
+/** Whether there is no difference apart from duplicates. */
+export function isEquivalent({ missing, unexpected }: Difference): boolean {
+  return missing.length === 0 && unexpected.length === 0;
+}
+
+function differenceOf(
+  expected: readonly OutputRecord[],
+  actual: readonly OutputRecord[],
+  identify: (record: OutputRecord) => string,
+): Difference {
+  const unmatched = new Map<string, OutputRecord[]>();
+  for (const record of expected) {
+    const identity = identify(record);
+    const copies = unmatched.get(identity) ?? [];
+    copies.push(record);
+    unmatched.set(identity, copies);
+  }
+  const [unexpected, duplicates]: [OutputRecord[], OutputRecord[]] = [[], []];
+  for (const record of actual) {
+    const copies = unmatched.get(identify(record));
+    if (copies === undefined) unexpected.push(record);
+    else if (copies.pop() === undefined) duplicates.push(record);
+  }
+  return { missing: [...unmatched.values()].flat(), unexpected, duplicates };
+}
+
+function latestByKey(records: readonly OutputRecord[]): OutputRecord[] {
+  return [...new Map(records.map((record) => [JSON.stringify(record.key), record])).values()];
+}
+
+function identityOf(record: OutputRecord, ignored: readonly string[]): string {
+  const headers = Object.entries(record.headers)
+    .filter(([name]) => !ignored.includes(`headers.${name}`))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  const part = (name: 'key' | 'value'): unknown => {
+    const paths = ignored.filter((each) => each.startsWith(`${name}.`)).map((each) => each.split('.').slice(1));
+    // Parse only if necessary, because parsing rounds large numbers.
+    const fields = paths.length === 0 ? undefined : fieldsOf(record[name]);
+    for (const path of paths) remove(fields, path);
+    return fields ?? record[name];
+  };
+  const parts = { key: part('key'), value: part('value'), headers };
+  return JSON.stringify(Object.entries(parts).filter(([name]) => !ignored.includes(name)));
+}
+
+/** Parses a key or value that is a JSON object or array. */
+function fieldsOf(text: Json): object | undefined {
+  if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) return undefined;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Removes a field, from each element if the path leads through an array. */
+function remove(value: unknown, path: readonly string[]): void {
+  const [name = '', ...rest] = path;
+  if (typeof value !== 'object' || value === null) return;
+  if (Array.isArray(value)) for (const each of value) remove(each, path);
+  else if (rest.length === 0) Reflect.deleteProperty(value, name);
+  else if (Object.hasOwn(value, name)) remove(Reflect.get(value, name), rest);
+}
+
+/** The `--ignore` flags that would make two sets of records alike: the parts whose values differ between them. */
+export function varyingParts(first: readonly OutputRecord[], second: readonly OutputRecord[]): string[] {
+  const valuesOf = (records: readonly OutputRecord[]): Map<string, string[]> => {
+    const values = new Map<string, string[]>();
+    const add = (path: string, value: unknown): void => {
+      const isObject = typeof value === 'object' && value !== null && !Array.isArray(value) && !('base64' in value);
+      if (isObject) for (const [name, inner] of Object.entries(value)) add(`${path}.${name}`, inner);
+      else if (values.has(path)) values.get(path)!.push(JSON.stringify(value));
+      else values.set(path, [JSON.stringify(value)]);
+    };
+    for (const { key, value, headers } of records) {
+      add('key', fieldsOf(key) ?? key);
+      add('value', fieldsOf(value) ?? value);
+      add('headers', headers);
+    }
+    return values;
+  };
+  if (first.length !== second.length) return [];
+  const [a, b] = [valuesOf(first), valuesOf(second)];
+  return [...new Set([...a.keys(), ...b.keys()])].filter(
+    (path) => a.get(path)?.sort().join() !== b.get(path)?.sort().join(),
+  );
+}
+
+export function describeRecord({ topic, key, value }: OutputRecord): string {
+  const shown = (part: Json): string => {
+    const text = typeof part === 'string' ? part : JSON.stringify(part);
+    return text.length > 100 ? `${text.slice(0, 100)}…` : text;
+  };
+  return `${topic}: ${key === null ? '' : `${shown(key)} = `}${shown(value)}`;
+}

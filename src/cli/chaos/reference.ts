@@ -1,0 +1,153 @@
+/** Runs the application without faults, to learn what it does and what its result should be. */
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { roughly } from '../../common/config/units.ts';
+import { type Setup, UntestableError } from './options.ts';
+import type { Profile } from './plan.ts';
+import { HAS_SIGNALS } from './process-tree.ts';
+import {
+  type Comparison,
+  compactedTopics,
+  compare,
+  describeRecord,
+  isEquivalent,
+  type Records,
+  readRecords,
+  varyingParts,
+} from './records.ts';
+import { type Ending, endOf, type Goal, Run } from './run.ts';
+import { route } from './test-broker.ts';
+
+/** Kafka Streams keeps its state in these topics. Their content depends on timing. */
+const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
+/** How long the broker may take to confirm that a stopped application has committed everything. */
+const CONFIRM_MS = 3000;
+
+export interface Reference {
+  readonly profile: Profile;
+  /** Empty if the application commits no offsets, or only when it exits. */
+  readonly goal: Goal;
+  /** The final offsets, as in `History.offsets`. */
+  readonly offsets: ReadonlyMap<string, number | null>;
+  /** See `Run.workMs`. */
+  readonly workMs: number;
+  readonly isTransactional: boolean;
+  /** The expected output. Empty with `--check`. */
+  readonly records: Records;
+  readonly comparison: Comparison;
+}
+
+/** Rejects with an `UntestableError` unless the application processes the input and passes `--check`. */
+export function runReference(setup: Setup, isRepeated: boolean): Promise<Reference> {
+  return Run.of(setup, undefined, async (run) => {
+    const { history } = run;
+    const { check, output, ignore = [] } = setup.flags;
+    await run.start();
+    const ending = await run.process();
+    checkEnding(run, ending);
+    // The moments of the shutdown are not available to faults.
+    const steps = Array.from(history.steps.values(), (counted) => ({ ...counted }));
+    const { workMs } = run;
+    const hasCommitted = history.committingGroups.size > 0;
+    await run.stop();
+    const lag = hasCommitted ? await run.lag(CONFIRM_MS) : undefined;
+    if (lag !== undefined) {
+      const advice = 'It must commit the offset after the last record. If it is just slow, raise --settle.';
+      throw new UntestableError(`the application stopped making progress: ${lag}. ${advice}`, run.app.log);
+    }
+    if (check !== undefined) await expectCheckToPass(run, check, isRepeated);
+    const written = [...history.writtenTopics];
+    const topics = check !== undefined ? [] : [...(output ?? written.filter((topic) => !STREAMS_TOPIC.test(topic)))];
+    if (check === undefined) expectOutput(run, topics);
+    const isStateful = written.some((topic) => topic.endsWith('-changelog'));
+    const goal = hasCommitted ? await goalOf(run) : new Map();
+    return {
+      profile: { steps, signals: HAS_SIGNALS, group: history.joinedGroups.size > 0, commits: hasCommitted },
+      goal,
+      offsets: history.offsets,
+      workMs,
+      isTransactional: history.apis.has('EndTxn'),
+      records: await readRecords(run, topics),
+      comparison: { ignored: ignore, tables: new Set(isStateful ? topics : await compactedTopics(run, topics)) },
+    };
+  });
+}
+
+function checkEnding({ app, history, setup, broker }: Run, ending: Ending): void {
+  const fail = (message: string): never => {
+    throw new UntestableError(message, app.log);
+  };
+  if (ending === 'exited' && app.exit !== 0) fail(`the application ${endOf(app)} without any fault`);
+  if (!history.hasConnected) {
+    const advice = 'Read the address from KAFKA_BOOTSTRAP_SERVERS, or pass the port that it uses with --port.';
+    fail(`the application did not connect to ${broker.ready.bootstrapServers}. ${advice}`);
+  }
+  if (![...history.steps.values()].some(({ topic }) => topic !== undefined)) {
+    fail(
+      'the application received no record. Declare its input with --init, and make it start from the earliest ' +
+        'offset: auto.offset.reset=earliest, or fromBeginning: true in kafkajs.',
+    );
+  }
+  if (ending === 'timed out') {
+    const advice = 'Use less input, raise --timeout, or name the topics that matter with --output.';
+    fail(`the application was still busy after ${roughly(setup.timeoutMs, 'ms')}. ${advice}`);
+  }
+}
+
+async function expectCheckToPass(run: Run, check: string, isRepeated: boolean): Promise<void> {
+  const checked = await run.shell(check);
+  if (checked.exit === 0) return;
+  const advice = isRepeated
+    ? 'It passed after the first run, so reset the side effects with --before.'
+    : 'Correct the check, or raise --settle if the application was stopped too early.';
+  throw new UntestableError(`--check ${endOf(checked)} after a run without faults. ${advice}`, checked.log);
+}
+
+function expectOutput({ history, app }: Run, topics: readonly string[]): void {
+  const unwritten = topics.find((topic) => !history.writtenTopics.has(topic));
+  if (unwritten !== undefined) throw new UntestableError(`the application wrote nothing to --output ${unwritten}`);
+  if (topics.length > 0) return;
+  const advice = 'Judge its side effects with --check, or raise --settle if it was stopped too early.';
+  throw new UntestableError(`the application wrote no records, so there is nothing to compare. ${advice}`, app.log);
+}
+
+async function goalOf({ history, broker }: Run): Promise<Goal> {
+  const goal = new Map<string, string[]>();
+  for (const group of history.committingGroups) {
+    type Offsets = { offsets: (TopicPartition & { offset: number })[] };
+    const { offsets } = await broker.call<Offsets>('GET', route`/groups/${group}/offsets`);
+    // The application's own records may go to other partitions in the next run.
+    const inputs = offsets.filter(({ topic, offset }) => offset > 0 && !history.writtenTopics.has(topic));
+    goal.set(group, inputs.map(partitionName));
+  }
+  return goal;
+}
+
+/** Combines two reference runs. Throws an `UntestableError` if their output differs. */
+export function agreed(first: Reference, second: Reference): Reference {
+  const difference = compare(first.records, second.records, first.comparison);
+  if (!isEquivalent(difference) || difference.duplicates.length > 0) {
+    const { missing, unexpected, duplicates } = difference;
+    const parts = varyingParts(missing, unexpected).filter((part) => !first.comparison.ignored.includes(part));
+    const flags = parts.length === 0 ? '--ignore value.FIELD' : parts.map((part) => `--ignore ${part}`).join(' ');
+    const lines = [
+      'two runs without faults wrote different records, so there is no reference to compare with.',
+      ...missing.slice(0, 2).map((record) => `  only the first:  ${describeRecord(record)}`),
+      ...[...unexpected, ...duplicates].slice(0, 2).map((record) => `  only the second: ${describeRecord(record)}`),
+      'You can:',
+      `  leave out timestamps and random IDs: ${flags}`,
+      '  compare only some topics: --output TOPIC',
+      '  compare only the last record of each key: declare the topic with cleanup.policy=compact',
+      '  reset what the first run left behind: --before COMMAND',
+      '  give a slow application more time: --settle 5s',
+      '  judge the result yourself: --check COMMAND',
+    ];
+    throw new UntestableError(lines.join('\n'));
+  }
+  // A group with a random ID, for example, is not part of the goal.
+  const goal = new Map([...first.goal].filter(([group]) => second.goal.has(group)));
+  const steps = first.profile.steps.flatMap((counted) => {
+    const other = second.profile.steps.find(({ api, topic }) => api === counted.api && topic === counted.topic);
+    return other === undefined ? [] : [{ ...counted, count: Math.min(counted.count, other.count) }];
+  });
+  return { ...first, goal, profile: { ...first.profile, steps }, workMs: Math.max(first.workMs, second.workMs) };
+}

@@ -1,0 +1,76 @@
+/** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
+import { printable } from '../../common/platform/printable.ts';
+import { counted } from '../counted.ts';
+import type { RunResult } from './explain.ts';
+import { describeRecord } from './records.ts';
+
+const MAX_RECORDS = 5;
+
+/** The JSON report. */
+export interface Report {
+  readonly status: 'passed' | 'failed' | 'untestable';
+  /** Why the application could not be tested, or could not be tested to the end. */
+  readonly error: { readonly message: string; readonly log: readonly string[] } | null;
+  readonly runs: readonly RunResult[];
+}
+
+export function section(heading: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ['', heading, ...lines.map((line) => `  ${line}`)];
+}
+
+/** The details of a failed run. */
+export function failureLines(run: RunResult): string[] {
+  const listed = (records: RunResult['missing']): string[] => [
+    ...records.slice(0, MAX_RECORDS).map(describeRecord),
+    ...(records.length > MAX_RECORDS ? [`and ${records.length - MAX_RECORDS} more`] : []),
+  ];
+  return [
+    ...section('Missing:', listed(run.missing)),
+    ...section('Unexpected:', listed(run.unexpected)),
+    ...section('Duplicated:', listed(run.duplicates)),
+    ...section(run.problem === 'check-failed' ? 'The check printed:' : 'The application printed:', run.log),
+    ...section('What happened:', run.timeline),
+    ...section('Likely mistake:', (run.likelyMistake ?? '').split(/(?<=\.) (?=[A-Z])/)),
+    ...section('Replay:', [run.replay]),
+  ];
+}
+
+export function conclusion(runs: readonly RunResult[]): string[] {
+  const count = (status: RunResult['status']): number => runs.filter((run) => run.status === status).length;
+  const [failed, skipped] = [count('failed'), count('skipped')];
+  const made = counted(runs.length - skipped, 'run');
+  const result = failed > 0 ? `${failed} of ${made} failed` : `${made} passed`;
+  const duplicating = runs.filter(({ status, duplicates }) => status === 'passed' && duplicates.length > 0).length;
+  return [
+    `${result}${skipped === 0 ? '' : `, ${skipped} skipped`}.`,
+    ...(duplicating === 0 ? [] : [`${duplicating} wrote duplicates. If that is a bug, add --exactly-once.`]),
+  ];
+}
+
+export function junitXml({ runs, error }: Report, name: string): string {
+  const cases = runs.map((run) => {
+    const remarks = [run.summary, ...run.notes].filter((text) => text !== '').join('; ');
+    const content = {
+      passed: remarks === '' ? '' : `<system-out>${xml(remarks)}</system-out>`,
+      skipped: `<skipped message="${xml(remarks)}"/>`,
+      failed: `<failure type="${run.problem}" message="${xml(run.summary)}">${xml(failureLines(run).join('\n'))}</failure>`,
+    }[run.status];
+    return testCase(`${run.fault} ${run.description}`, run.durationMs, content);
+  });
+  if (error !== null) {
+    cases.push(testCase('setup', 0, `<error message="${xml(error.message)}">${xml(error.log.join('\n'))}</error>`));
+  }
+  const count = (status: RunResult['status']): number => runs.filter((run) => run.status === status).length;
+  const totals = `tests="${cases.length}" failures="${count('failed')}" errors="${error === null ? 0 : 1}" skipped="${count('skipped')}"`;
+  const suite = [`<testsuite name="${xml(name)}" ${totals}>`, ...cases, '</testsuite>'];
+  return ['<?xml version="1.0" encoding="UTF-8"?>', '<testsuites>', ...suite, '</testsuites>', ''].join('\n');
+}
+
+function testCase(name: string, durationMs: number, content: string): string {
+  return `  <testcase classname="samsa.chaos" name="${xml(name)}" time="${durationMs / 1000}">${content}</testcase>`;
+}
+
+/** XML cannot represent most control characters, or U+FFFE and U+FFFF, even as references. */
+function xml(text: string): string {
+  return printable(text.replace(/[\ufffe\uffff]/g, '\ufffd')).replace(/[<>&"]/g, (each) => `&#${each.charCodeAt(0)};`);
+}

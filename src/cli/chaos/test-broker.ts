@@ -1,0 +1,75 @@
+/** A broker in test mode, which `samsa chaos` reaches only through the control interface (docs/test-mode.md). */
+import { EventEmitter, once } from 'node:events';
+import { Agent, request } from 'node:http';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { runTestMode } from '../test-mode/test-mode.ts';
+import { type ChaosFlags, UntestableError } from './options.ts';
+
+/** Test mode ends an idle fetch after 50 ms. Most of a run is idle, so that would multiply its CPU time. */
+const DEFAULTS = ['samsa.fetch.max.wait.ms=250'];
+
+interface ReadyLine {
+  readonly controlUrl: string;
+  readonly bootstrapServers: string;
+  readonly schemaRegistryUrl: string | null;
+}
+
+export class TestBroker {
+  readonly ready: ReadyLine;
+  /** Unlike the default agent and `HttpClient`, this one never uses a proxy. */
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly #stop: () => Promise<unknown>;
+
+  static async start({ init, port, set = [], brokers }: ChaosFlags): Promise<TestBroker> {
+    const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+    const signals = Object.assign(new EventEmitter(), { exit: () => {} });
+    const exited = runTestMode({
+      init,
+      port,
+      set,
+      defaults: DEFAULTS,
+      brokers,
+      env: {},
+      parentPid: 0,
+      stdout,
+      stderr,
+      signals,
+    });
+    const line = await Promise.race([once(stdout, 'data'), exited]);
+    if (typeof line === 'number') {
+      const reason = await text(stderr.end());
+      throw new UntestableError(`the broker did not start: ${reason.replace(/^samsa: /m, '').trim()}`);
+    }
+    stderr.resume();
+    return new TestBroker(JSON.parse(String(line)), () => {
+      signals.emit('SIGTERM');
+      return exited;
+    });
+  }
+
+  private constructor(ready: ReadyLine, stop: () => Promise<unknown>) {
+    this.ready = ready;
+    this.#stop = stop;
+  }
+
+  /** Rejects with the `KafkaError` of the problem document. Encode the names in `path` with `route`. */
+  async call<T = unknown>(method: 'GET' | 'POST' | 'DELETE', path: string, body?: object): Promise<T> {
+    const outgoing = request(this.ready.controlUrl + path, { method, agent: this.#agent });
+    const [response] = await once(outgoing.end(JSON.stringify(body)), 'response');
+    const content = JSON.parse((await text(response)) || '{}');
+    if (response.statusCode >= 400) throw new KafkaError(content.error, content.detail);
+    return content;
+  }
+
+  async stop(): Promise<void> {
+    this.#agent.destroy();
+    await this.#stop();
+  }
+}
+
+/** A template tag that percent-encodes the names in a path. */
+export function route(parts: TemplateStringsArray, ...names: (string | number)[]): string {
+  return String.raw({ raw: parts }, ...names.map(encodeURIComponent));
+}

@@ -1,0 +1,86 @@
+/** Runs the application with one fault, lets it recover, and judges the result. */
+import { INJECT, NOT_REACHED, restart } from './faults.ts';
+import type { Entry } from './history.ts';
+import { type Setup, UntestableError } from './options.ts';
+import type { Trial } from './plan.ts';
+import { compare, type Difference, isEquivalent, readRecords } from './records.ts';
+import type { Reference } from './reference.ts';
+import { endOf, Run } from './run.ts';
+
+/** How often an application that crashes or stalls after the fault is restarted. */
+const MAX_RESTARTS = 3;
+/** How many `--settle` periods an application gets to write records that are still missing. */
+const LATE_PERIODS = 3;
+const NO_DIFFERENCE: Difference = { missing: [], unexpected: [], duplicates: [] };
+
+export type Problem = 'lost' | 'changed' | 'duplicated' | 'check-failed' | 'no-recovery';
+
+export interface Outcome extends Difference {
+  readonly trial: Trial;
+  readonly status: 'passed' | 'failed' | 'skipped';
+  readonly problem: Problem | null;
+  readonly notes: readonly string[];
+  readonly timeline: readonly Entry[];
+  /** The last lines of the failed check, or of the application that did not recover. */
+  readonly log: readonly string[];
+}
+
+export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<Outcome> {
+  return Run.of(setup, reference.goal, async (run): Promise<Outcome> => {
+    const { notes, history } = run;
+    const outcome = { trial, problem: null, notes, timeline: history.timeline, log: [], ...NO_DIFFERENCE };
+    const obstacle = await INJECT[trial.fault](run, trial, reference);
+    if (obstacle === NOT_REACHED) expectNormalEnd(run);
+    if (obstacle !== undefined) return { ...outcome, status: 'skipped', notes: [obstacle] };
+    if (!(await recover(run, reference)))
+      return { ...outcome, status: 'failed', problem: 'no-recovery', log: run.app.log };
+    const difference = async (): Promise<Difference> =>
+      compare(reference.records, await readRecords(run, reference.records.keys()), reference.comparison);
+    // An application may keep pending output elsewhere, as in an outbox table, and send it after committing.
+    if ((await difference()).missing.length > 0) await run.process(undefined, LATE_PERIODS * setup.settleMs);
+    await run.stop();
+    const { check, exactlyOnce = false } = setup.flags;
+    const checked = check === undefined ? undefined : await run.shell(check);
+    if (checked !== undefined && checked.exit !== 0) {
+      return { ...outcome, status: 'failed', problem: 'check-failed', log: checked.log };
+    }
+    const found = await difference();
+    const problem = problemOf(found, exactlyOnce);
+    return { ...outcome, ...found, problem, status: problem === null ? 'passed' : 'failed' };
+  });
+}
+
+/** Before the fault, a crash says nothing about recovery. */
+function expectNormalEnd({ app, history }: Run): void {
+  const hasCrashed = app.exit !== undefined && app.exit !== 0;
+  if (!hasCrashed && history.hasStarted) return;
+  const what = hasCrashed ? endOf(app) : 'did not start working';
+  throw new UntestableError(`the application ${what} before any fault, unlike in the reference runs`, app.log);
+}
+
+/** Restarts the application whenever it crashes or stalls, as a supervisor would. Resolves to whether it finished. */
+async function recover(run: Run, { goal }: Reference): Promise<boolean> {
+  for (let restarts = 0; ; restarts++) {
+    const ending = await run.process();
+    if (ending === 'timed out' && run.history.hasStarted) {
+      // Slowness is not proof of a bug.
+      throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.app.log);
+    }
+    const isCleanEnd = ending === 'idle' || (ending === 'exited' && run.app.exit === 0);
+    if (ending === 'caught up' || (isCleanEnd && goal.size === 0)) return true;
+    const what = ending === 'exited' ? endOf(run.app) : 'stalled';
+    await run.stop();
+    const lag = await run.lag();
+    if (isCleanEnd && lag === undefined) return true;
+    const note = `the application ${what}${lag === undefined || goal.size === 0 ? '' : `, and ${lag}`}`;
+    await run.act(note);
+    if (!run.notes.includes(note)) run.notes.push(note);
+    if (restarts === MAX_RESTARTS) return false;
+    await restart(run);
+  }
+}
+
+function problemOf(found: Difference, exactlyOnce: boolean): Problem | null {
+  if (!isEquivalent(found)) return found.unexpected.length > 0 ? 'changed' : 'lost';
+  return exactlyOnce && found.duplicates.length > 0 ? 'duplicated' : null;
+}
