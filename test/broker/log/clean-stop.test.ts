@@ -85,7 +85,7 @@ it('shutdown writes nothing for logs without new records, even though every star
     for (const log of logs.all()) log.beginEpoch(5, 'leader');
     written.length = 0;
     await logs.close();
-    return written.length;
+    return written.filter((operation) => operation !== 'open').length;
   };
   // Only the checkpoints and the clean shutdown marker are written.
   expect(await writesOfStop()).toBeLessThan(20);

@@ -1,5 +1,10 @@
-/** The directory tree of an in-memory file system, so that path operations need not scan all paths. */
+/**
+ * The directory tree of an in-memory file system. Each directory keeps its own list of unflushed changes, so flushing
+ * one directory says nothing about another, not even about its parent.
+ */
 import { sep } from 'node:path';
+import { getOrInsert } from '../../collections/get-or-insert.ts';
+import type { Random } from '../random.ts';
 
 export type NameChange<F> =
   /** Adds a file, or a directory if `file` is null. The parent directory must already exist. */
@@ -8,101 +13,174 @@ export type NameChange<F> =
   | { readonly kind: 'rename'; readonly from: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string };
 
-type Directory<F> = Map<string, Entry<F>>;
-type Entry<F> = { readonly file: F } | { readonly children: Directory<F> };
+type Entry<F> = F | Directory<F>;
+/** An atomic change to one directory. It removes each name that has no entry, and sets the others. */
+type Edit<F> = readonly (readonly [name: string, entry: Entry<F> | undefined])[];
+
+class Directory<F> {
+  entries = new Map<string, Entry<F>>();
+  flushed = new Map<string, Entry<F>>();
+  unflushed: Edit<F>[] = [];
+
+  flush(edits: readonly Edit<F>[]): void {
+    for (const edit of edits) {
+      // A concurrent flush may have handled this change already.
+      if (this.unflushed[0] === edit) applyEdit(this.flushed, this.unflushed.shift()!);
+    }
+  }
+}
 
 /** On Windows, both `/` and `\` are path separators. */
 const SEPARATOR = sep === '/' ? '/' : /[/\\]/;
 
 export class DirectoryTree<F extends object> {
-  readonly #root: Directory<F>;
+  readonly #tracksDurability: boolean;
+  #root = new Directory<F>();
 
-  constructor(root: Directory<F> = new Map()) {
-    this.#root = root;
+  constructor(tracksDurability: boolean) {
+    this.#tracksDurability = tracksDurability;
   }
 
   has(path: string): boolean {
-    return this.#find(path) !== undefined;
+    return this.#find(namesOf(path)) !== undefined;
   }
 
   /** Returns the file at `path`, null if the path is a directory, or undefined if it does not exist. */
   get(path: string): F | null | undefined {
-    const entry = this.#find(path);
-    if (entry === undefined) return undefined;
-    return 'file' in entry ? entry.file : null;
+    const entry = this.#find(namesOf(path));
+    return entry instanceof Directory ? null : entry;
   }
 
   /** The entries of a directory in order of creation; undefined if there is no such directory. */
   list(path: string): { readonly name: string; readonly isDirectory: boolean }[] | undefined {
-    const entry = this.#find(path);
-    if (entry === undefined || 'file' in entry) return undefined;
-    return Array.from(entry.children, ([name, each]) => ({ name, isDirectory: 'children' in each }));
+    const directory = this.#directory(namesOf(path));
+    if (directory === undefined) return undefined;
+    return Array.from(directory.entries, ([name, each]) => ({ name, isDirectory: each instanceof Directory }));
   }
 
   /** Applies the change, or does nothing if its source path or parent directory does not exist. */
   apply(change: NameChange<F>): void {
+    const names = namesOf(change.kind === 'rename' ? change.from : change.path);
+    const name = names.pop();
+    if (name === undefined) return;
     if (change.kind === 'add') {
-      this.#put(change.path, change.file === null ? { children: new Map() } : { file: change.file });
+      this.#edit(names, [[name, change.file ?? new Directory()]]);
       return;
     }
-    const taken = this.#take(change.kind === 'rename' ? change.from : change.path);
-    if (change.kind === 'rename' && taken !== undefined) this.#put(change.to, taken);
-  }
-
-  /** @param copyFile copies a file; by default, both trees share the same file objects */
-  copy(copyFile: (file: F) => F = (file) => file): DirectoryTree<F> {
-    return new DirectoryTree(copyOf(this.#root, copyFile));
-  }
-
-  *files(directory: Directory<F> = this.#root): Generator<F> {
-    for (const entry of directory.values()) {
-      if ('file' in entry) yield entry.file;
-      else yield* this.files(entry.children);
+    const entry = this.#find([...names, name]);
+    if (change.kind === 'remove' || entry === undefined) {
+      this.#edit(names, [[name, undefined]]);
+      return;
+    }
+    const target = namesOf(change.to);
+    const removal = [name, undefined] as const;
+    const addition = [target.pop()!, entry] as const;
+    if (this.#directory(names) === this.#directory(target)) this.#edit(names, [removal, addition]);
+    else {
+      this.#edit(names, [removal]);
+      this.#edit(target, [addition]);
     }
   }
 
-  #find(path: string): Entry<F> | undefined {
-    let entry: Entry<F> | undefined = { children: this.#root };
-    for (const name of namesOf(path)) {
-      if (entry === undefined || 'file' in entry) return undefined;
-      entry = entry.children.get(name);
+  /**
+   * Returns a function that flushes the changes made so far to the directory at `path`.
+   * @param isRecursive whether to include all directories below it
+   */
+  beginFlush(path: string, isRecursive = false): () => void {
+    const top = this.#directory(namesOf(path));
+    const directories = top === undefined ? [] : isRecursive ? [...directoriesIn(top)] : [top];
+    const pending = directories.map((directory) => ({ directory, edits: [...directory.unflushed] }));
+    return () => {
+      for (const { directory, edits } of pending) directory.flush(edits);
+    };
+  }
+
+  /** Simulates a power failure. Each directory independently keeps its unflushed changes up to a random one. */
+  crash(random: Random): void {
+    for (const directory of directoriesIn(this.#root)) {
+      const { unflushed } = directory;
+      if (unflushed.length === 0) continue;
+      directory.flush(unflushed.slice(0, Math.floor(random.float() * (unflushed.length + 1))));
+      directory.unflushed = [];
+      directory.entries = new Map(directory.flushed);
+    }
+  }
+
+  /** Replaces this tree with a deep copy of `other`, including its unflushed changes. */
+  copyFrom(other: DirectoryTree<F>, copyFile: (file: F) => F): void {
+    const copies = new Map<Entry<F>, Entry<F>>();
+    const copyAll = (entries: Map<string, Entry<F>>) =>
+      new Map(Array.from(entries, ([name, entry]) => [name, copy(entry)]));
+    const copyDirectory = (source: Directory<F>): Directory<F> => {
+      const directory = new Directory<F>();
+      directory.entries = copyAll(source.entries);
+      if (!this.#tracksDurability) return directory;
+      directory.flushed = copyAll(other.#tracksDurability ? source.flushed : source.entries);
+      directory.unflushed = source.unflushed.map((edit) => edit.map(([name, entry]) => [name, entry && copy(entry)]));
+      return directory;
+    };
+    const copy = (entry: Entry<F>): Entry<F> =>
+      getOrInsert(copies, entry, () => (entry instanceof Directory ? copyDirectory(entry) : copyFile(entry)));
+    this.#root = copyDirectory(other.#root);
+  }
+
+  /** Yields all files below `path`. */
+  *files(path = '/'): Generator<F> {
+    const top = this.#directory(namesOf(path));
+    for (const { entries } of top === undefined ? [] : directoriesIn(top)) {
+      for (const entry of entries.values()) if (!(entry instanceof Directory)) yield entry;
+    }
+  }
+
+  #edit(names: readonly string[], edit: Edit<F>): void {
+    const directory = this.#directory(names);
+    if (directory === undefined) return;
+    applyEdit(directory.entries, edit);
+    if (!this.#tracksDurability) return;
+    // The top-level directories are mount points, which survive a crash.
+    if (names.every(isDrive)) applyEdit(directory.flushed, edit);
+    else directory.unflushed.push(edit);
+  }
+
+  #directory(names: readonly string[]): Directory<F> | undefined {
+    const entry = this.#find(names);
+    return entry instanceof Directory ? entry : undefined;
+  }
+
+  #find(names: readonly string[]): Entry<F> | undefined {
+    let entry: Entry<F> | undefined = this.#root;
+    for (const name of names) {
+      if (!(entry instanceof Directory)) return undefined;
+      entry = entry.entries.get(name);
     }
     return entry;
   }
+}
 
-  /** A path's parent directory and base name; undefined for the root or if the parent does not exist. */
-  #place(path: string): { readonly holder: Directory<F>; readonly name: string } | undefined {
-    const names = namesOf(path);
-    const name = names.pop();
-    if (name === undefined) return undefined;
-    const entry = this.#find(names.join('/'));
-    return entry === undefined || 'file' in entry ? undefined : { holder: entry.children, name };
-  }
+/** The top-level directory that contains `path`. Each such directory is a separate disk. */
+export function mountPointOf(path: string): string {
+  const names = namesOf(path);
+  return names.slice(0, isDrive(names[0] ?? '') ? 2 : 1).join('/');
+}
 
-  #put(path: string, entry: Entry<F>): void {
-    const place = this.#place(path);
-    if (place === undefined) return;
-    // Delete any existing entry first, so that its replacement is listed last, like a newly created entry.
-    place.holder.delete(place.name);
-    place.holder.set(place.name, entry);
-  }
-
-  #take(path: string): Entry<F> | undefined {
-    const place = this.#place(path);
-    const entry = place?.holder.get(place.name);
-    place?.holder.delete(place.name);
-    return entry;
-  }
+function isDrive(name: string): boolean {
+  return name.endsWith(':');
 }
 
 function namesOf(path: string): string[] {
   return path.split(SEPARATOR).filter((name) => name !== '');
 }
 
-function copyOf<F>(directory: Directory<F>, copyFile: (file: F) => F): Directory<F> {
-  const copy: Directory<F> = new Map();
-  for (const [name, entry] of directory) {
-    copy.set(name, 'file' in entry ? { file: copyFile(entry.file) } : { children: copyOf(entry.children, copyFile) });
+function applyEdit<F>(entries: Map<string, Entry<F>>, edit: Edit<F>): void {
+  for (const [name, entry] of edit) {
+    // Delete any existing entry first, so that its replacement is listed last, like a newly created entry.
+    entries.delete(name);
+    if (entry !== undefined) entries.set(name, entry);
   }
-  return copy;
+}
+
+/** Yields each directory before reading its entries, so the caller may replace them. */
+function* directoriesIn<F>(directory: Directory<F>): Generator<Directory<F>> {
+  yield directory;
+  for (const entry of directory.entries.values()) if (entry instanceof Directory) yield* directoriesIn(entry);
 }

@@ -3,14 +3,16 @@
  * operations fail on chosen paths.
  *
  * A crash preserves everything that was flushed. A random seed determines what happens to each unflushed write: it is
- * kept, torn at a sector boundary, or lost. Unflushed directory changes survive in order up to some point, as in a
- * journaling file system.
+ * kept, torn at a sector boundary, or lost. The unflushed changes of each directory survive in order up to some point,
+ * independently of all other directories. Each top-level directory is a separate disk. `writeFile` and the removal of a
+ * directory take several steps, and a failed flush leaves its data in the page cache only.
  */
 
 import { dirname } from 'node:path';
+import { codeOf } from '../failure.ts';
 import { type Random, seededRandom } from '../random.ts';
 import { now } from '../real-time.ts';
-import { DirectoryTree, type NameChange } from './directory-tree.ts';
+import { DirectoryTree, mountPointOf } from './directory-tree.ts';
 import { type FileLock, LockHeldError } from './file-lock.ts';
 import type {
   DirectoryEntry,
@@ -61,7 +63,8 @@ export interface MemoryFileSystemOptions {
   readonly takeTime?: (operation: FileOperation) => Promise<void>;
 }
 
-const MUTATIONS: ReadonlySet<FileOperation> = new Set([
+/** The operations that change the disk. */
+export const MUTATIONS: ReadonlySet<FileOperation> = new Set([
   'write',
   'truncate',
   'sync',
@@ -76,21 +79,20 @@ export class MemoryFileSystem implements FileSystem {
   readonly #random: Random;
   readonly #now: () => number;
   readonly #takeTime: ((operation: FileOperation) => Promise<void>) | undefined;
-  #names = new DirectoryTree<MemoryFile>();
-  #flushedNames = new DirectoryTree<MemoryFile>();
-  #nameChanges: NameChange<MemoryFile>[] = [];
+  readonly #names: DirectoryTree<MemoryFile>;
   readonly #faults = new Map<Fault, number>();
   /** Locks held by the simulated process. A crash releases them. */
   #locks = new Set<string>();
   /** A generation counter that each crash increments, so that files opened before the crash become invalid. */
   #life = 0;
   readonly #open = new Set<File>();
-  #powerFailures = 0;
+  #mounts = 0;
   #mutations = 0;
   #powerOffAt = Number.POSITIVE_INFINITY;
 
   constructor(options: MemoryFileSystemOptions = {}) {
     this.#tracksDurability = options.tracksDurability ?? false;
+    this.#names = new DirectoryTree(this.#tracksDurability);
     this.#random = options.random ?? seededRandom(1);
     this.#now = options.now ?? now;
     this.#takeTime = options.takeTime;
@@ -118,6 +120,9 @@ export class MemoryFileSystem implements FileSystem {
 
   // Methods that tests use to inject faults and inspect the state
 
+  /** Called before each operation. It may `inject` a fault for that operation, or copy the file system. */
+  onOperation: ((operation: FileOperation, path: string) => void) | undefined;
+
   /** Makes an operation fail until the returned function is called. */
   inject(fault: Fault): () => void {
     this.#faults.set(fault, 0);
@@ -126,9 +131,19 @@ export class MemoryFileSystem implements FileSystem {
 
   /** Replaces all files with copies of the files in `other`. The copies count as flushed. */
   copyFrom(other: MemoryFileSystem): void {
-    this.#names = other.#names.copy((file) => file.copy(this.#tracksDurability));
-    this.#flushedNames = this.#names.copy();
-    this.#nameChanges = [];
+    this.#copyFiles(other);
+    this.#names.beginFlush('/', true)();
+    for (const node of this.#names.files()) node.settle();
+  }
+
+  /** Takes over a copy of the disks and page cache of `other`, as if its process had been killed just now. */
+  forkFrom(other: MemoryFileSystem): void {
+    this.#copyFiles(other);
+    this.#mounts = other.#mounts;
+  }
+
+  #copyFiles(other: MemoryFileSystem): void {
+    this.#names.copyFrom(other.#names, (file) => file.copy(this.#tracksDurability));
   }
 
   /** The number of mutating operations so far. */
@@ -165,12 +180,16 @@ export class MemoryFileSystem implements FileSystem {
     this.kill();
     this.#powerOffAt = Number.POSITIVE_INFINITY;
     if (!this.#tracksDurability) return;
-    this.#powerFailures++;
-    const kept = Math.floor(this.#random.float() * (this.#nameChanges.length + 1));
-    for (const change of this.#nameChanges.slice(0, kept)) this.#flushedNames.apply(change);
-    this.#nameChanges = [];
-    this.#names = this.#flushedNames.copy();
+    this.#mounts++;
+    this.#names.crash(this.#random);
     for (const node of this.#names.files()) node.crash(this.#random);
+  }
+
+  /** Simulates an orderly reboot. It flushes all disks, so only the data of failed flushes is lost. */
+  remount(): void {
+    this.#names.beginFlush('/', true)();
+    for (const node of this.#names.files()) node.flush(node.changeCount);
+    this.crash();
   }
 
   // FileSystem methods
@@ -199,17 +218,14 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   async writeFile(path: string, data: Buffer | string, options: { readonly sync?: boolean } = {}): Promise<void> {
-    await this.#begin('write', path);
+    await this.#begin('open', path);
     const node = this.#names.get(path) ?? this.#create(path);
     node.resize(0, this.#now());
     const bytes = Buffer.from(data);
+    await this.#begin('write', path);
     this.#checkSpace(path, node, [bytes], 0);
     node.write([bytes], 0, this.#now());
-    if (options.sync === true) {
-      const written = node.changeCount;
-      await this.#begin('sync', path);
-      node.flush(written);
-    }
+    if (options.sync === true) await this.#flush([node], () => this.#begin('sync', path));
   }
 
   async replaceFile(path: string, data: Buffer | string): Promise<void> {
@@ -245,7 +261,7 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   session(): string {
-    return `memory ${this.#powerFailures}`;
+    return `memory ${this.#mounts}`;
   }
 
   detectsRemount(): boolean {
@@ -267,40 +283,55 @@ export class MemoryFileSystem implements FileSystem {
       missing.unshift(at);
       if (dirname(at) === at) break; // Stop at the root of a Windows drive, which is its own parent.
     }
-    for (const each of missing) this.#change({ kind: 'add', path: each, file: null });
+    for (const each of missing) this.#names.apply({ kind: 'add', path: each, file: null });
   }
 
   async rename(from: string, to: string): Promise<void> {
     await this.#begin('rename', from);
     if (!this.#names.has(from)) throw failure('ENOENT', from);
     if (this.#names.get(dirname(to)) !== null) throw failure('ENOENT', to);
-    this.#change({ kind: 'rename', from, to });
+    this.#names.apply({ kind: 'rename', from, to });
   }
 
   async remove(path: string): Promise<void> {
+    for (const { name } of this.#names.list(path) ?? []) await this.remove(`${path}/${name}`);
     await this.#begin('remove', path);
-    if (this.#names.has(path)) this.#change({ kind: 'remove', path });
+    if (this.#names.has(path)) this.#names.apply({ kind: 'remove', path });
   }
 
   async syncDirectory(path: string): Promise<void> {
-    const changes = [...this.#nameChanges];
+    const flush = this.#names.beginFlush(path);
     await this.#begin('syncDirectory', path);
-    for (const change of changes) {
-      // A concurrent call may have flushed this change already.
-      if (this.#nameChanges[0] === change) this.#flushedNames.apply(this.#nameChanges.shift()!);
-    }
+    flush();
   }
 
   async diskFlusher(path: string): Promise<DiskFlusher> {
+    const disk = mountPointOf(path);
     return {
       flush: async () => {
-        const written = Array.from(this.#names.files(), (node) => ({ node, changes: node.changeCount }));
-        await this.syncDirectory(path);
-        await this.#begin('sync', path);
-        for (const { node, changes } of written) node.flush(changes);
+        const flushNames = this.#names.beginFlush(disk, true);
+        await this.#flush([...this.#names.files(disk)], async () => {
+          await this.#begin('syncDirectory', path);
+          flushNames();
+          await this.#begin('sync', path);
+        });
       },
       close: async () => {},
     };
+  }
+
+  /** Flushes the changes made to the files so far. `perform` takes the time, and rejects if the flush fails. */
+  async #flush(nodes: readonly MemoryFile[], perform: () => Promise<void>): Promise<void> {
+    const life = this.#life;
+    const written = nodes.map((node) => ({ node, changes: node.changeCount }));
+    try {
+      await perform();
+    } catch (error) {
+      const isDiskError = life === this.#life && !this.isPoweredOff && codeOf(error) !== 'EBADF';
+      if (isDiskError) for (const { node, changes } of written) node.failFlush(changes);
+      throw error;
+    }
+    for (const { node, changes } of written) node.flush(changes);
   }
 
   #file(path: string, node: MemoryFile, isDurable: boolean): File {
@@ -345,12 +376,11 @@ export class MemoryFileSystem implements FileSystem {
         check('truncate');
         node.resize(size, this.#now());
       },
-      sync: async () => {
-        const written = node.changeCount;
-        await this.#takeTime?.('sync');
-        check('sync');
-        node.flush(written);
-      },
+      sync: () =>
+        this.#flush(life === this.#life ? [node] : [], async () => {
+          await this.#takeTime?.('sync');
+          check('sync');
+        }),
       close: async () => {
         isClosed = true;
         this.#open.delete(file);
@@ -363,7 +393,7 @@ export class MemoryFileSystem implements FileSystem {
   #create(path: string): MemoryFile {
     if (!this.#names.has(dirname(path))) throw failure('ENOENT', path);
     const node = new MemoryFile(this.#tracksDurability, this.#now());
-    this.#change({ kind: 'add', path, file: node });
+    this.#names.apply({ kind: 'add', path, file: node });
     return node;
   }
 
@@ -400,11 +430,6 @@ export class MemoryFileSystem implements FileSystem {
     }
   }
 
-  #change(change: NameChange<MemoryFile>): void {
-    this.#names.apply(change);
-    if (this.#tracksDurability) this.#nameChanges.push(change);
-  }
-
   async #begin(operation: FileOperation, path: string): Promise<void> {
     await this.#takeTime?.(operation);
     this.#check(operation, path);
@@ -412,6 +437,7 @@ export class MemoryFileSystem implements FileSystem {
 
   #check(operation: FileOperation, path: string): void {
     if (this.isPoweredOff) throw failure('EIO', path);
+    this.onOperation?.(operation, path);
     if (MUTATIONS.has(operation)) this.#mutations++;
     if (this.isPoweredOff) throw failure('EIO', path);
     for (const [fault, count] of this.#faults) {

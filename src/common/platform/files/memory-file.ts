@@ -32,11 +32,13 @@ export class MemoryFile {
     return Buffer.from(this.#current.bytes.subarray(0, this.size));
   }
 
-  /** Returns a copy of the file with all its content marked as flushed. */
+  /** Returns a copy of the file, including its unflushed changes. */
   copy(tracksDurability: boolean): MemoryFile {
     const file = new MemoryFile(tracksDurability, this.modifiedMs);
     file.#current = this.#current.copy();
-    file.#flushed = this.#current.copy();
+    if (!tracksDurability) return file;
+    file.#flushed = (this.#tracksDurability ? this.#flushed : this.#current).copy();
+    file.#changes = [...this.#changes];
     return file;
   }
 
@@ -79,6 +81,24 @@ export class MemoryFile {
     }
   }
 
+  /**
+   * Simulates a failed flush on Linux, which marks the pages as clean. Reads still return the new bytes, but no later
+   * flush writes them. The file size reaches the disk regardless.
+   */
+  failFlush(changeCount: number): void {
+    for (const change of this.#changes.splice(0, changeCount - this.#flushedChanges)) {
+      this.#flushedChanges++;
+      const size = 'size' in change ? change.size : Math.max(this.#flushed.size, change.position + change.bytes.length);
+      this.#flushed.resize(size);
+    }
+  }
+
+  /** Marks the current content as flushed, even the bytes of a failed flush. */
+  settle(): void {
+    if (this.#tracksDurability) this.#flushed = this.#current.copy();
+    this.#changes = [];
+  }
+
   /** Simulates a crash by deciding at random which unflushed changes survive. */
   crash(random: Random): void {
     this.#current = this.#flushed.copy();
@@ -93,8 +113,7 @@ export class MemoryFile {
         this.#current.put(change.bytes.subarray(0, sectors * SECTOR_BYTES), change.position);
       }
     }
-    this.#flushed = this.#current.copy();
-    this.#changes = [];
+    this.settle();
   }
 }
 
