@@ -80,6 +80,27 @@ it.each([
   await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and they were not lost in a power failure');
 });
 
+it('reports a violation if only one replica lost the records in a power failure, and something else destroyed the rest', async () => {
+  // The seed determines how much unflushed data survives on a disk, which may be all of it.
+  for (let seed = 1; ; seed++) {
+    const world = await clusterWith(seed, 3, {});
+    await produce(world);
+    const [first, ...others] = world.machines;
+    for (const machine of world.machines) world.crash(machine, machine === first);
+    const kept = intactBatches(first!.disk, PARTITION);
+    if (kept.length === RECORDS) continue;
+    for (const { disk } of others) {
+      const copy = new MemoryFileSystem({ now: () => 0 });
+      copy.copyFrom(disk);
+      const bytes = Buffer.concat(kept.map((batch) => batch.bytes()));
+      await copy.writeFile(`${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`, bytes);
+      disk.copyFrom(copy);
+    }
+    await expect(recovered(world)).rejects.toThrow('did not lose its copy in a power failure');
+    return;
+  }
+});
+
 it('reports a violation if lost records still exist on the disk of another replica', async () => {
   const world = await clusterWith(1, 2, {
     'min.insync.replicas': '1',

@@ -1,9 +1,10 @@
 /**
  * Checks that every leader has all the records that earlier leaders committed. A loss is tolerated only if power
- * failures have removed the records from the disk of every replica (ADR 0067).
+ * failures have removed the records from each replica that had them (ADR 0067).
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
+import { getOrInsert } from '../../../src/common/collections/get-or-insert.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
@@ -42,12 +43,16 @@ export class LossWatch {
    * after that leader has crashed.
    */
   readonly #leaderLogs = new Map<string, { readonly leaderEpoch: number; readonly log: Partition['log'] }>();
-  /** Batches that any machine lost in a power failure, by partition. */
-  readonly #unflushed = new Map<string, BatchView[]>();
+  /** The batches that each disk has lost in power failures and has not received again, by partition. */
+  readonly #unflushed = new Map<MemoryFileSystem, Map<string, BatchView[]>>();
+  /** The committed offset up to which each broker was last seen to have a partition. */
+  readonly #heldUpTo = new Map<string, Map<number, number>>();
   readonly #diskOf: (brokerId: number) => MemoryFileSystem;
+  readonly #nodes: () => readonly Node[];
 
-  constructor(diskOf: (brokerId: number) => MemoryFileSystem) {
+  constructor(diskOf: (brokerId: number) => MemoryFileSystem, nodes: () => readonly Node[]) {
     this.#diskOf = diskOf;
+    this.#nodes = nodes;
   }
 
   /** Calls `cutPower`, and records which batches the machine's disk loses. */
@@ -65,7 +70,31 @@ export class LossWatch {
       // A log cannot have a gap, so everything after the first missing batch is lost, too.
       const first = had.findIndex((batch) => !isKept(batch.bytes()));
       if (first < 0) continue;
-      this.#unflushed.set(name, [...(this.#unflushed.get(name) ?? []), ...had.slice(first)]);
+      this.#unflushedOf(disk).set(name, [...(this.#unflushedOf(disk).get(name) ?? []), ...had.slice(first)]);
+    }
+  }
+
+  #unflushedOf(disk: MemoryFileSystem): Map<string, BatchView[]> {
+    return getOrInsert(this.#unflushed, disk, () => new Map());
+  }
+
+  /** Notes which replicas have everything that the leader has committed. */
+  #noteHolders(leader: Node, { name, log, topicId, topicPartition: { topic, partition } }: Partition): void {
+    const { highWatermark: end } = log;
+    const held = getOrInsert(this.#heldUpTo, name, () => new Map<number, number>());
+    const replicas = imageOf(leader).topicsById.get(topicId)?.partitions.get(partition)?.replicas ?? [];
+    for (const id of held.keys()) if (!replicas.includes(id)) held.delete(id);
+    for (const { id, broker, machine } of this.#nodes()) {
+      const copy = broker.replicas.find(topic, partition)?.log;
+      if (copy === undefined || copy.logEndOffset < end || !replicas.includes(id)) continue;
+      if (copy.epochForOffset(end - 1) !== log.epochForOffset(end - 1)) continue;
+      held.set(id, Math.max(held.get(id) ?? 0, end));
+      const lost = this.#unflushedOf(machine.disk);
+      if (lost.has(name))
+        lost.set(
+          name,
+          lost.get(name)!.filter(({ baseOffset }) => baseOffset >= end),
+        );
     }
   }
 
@@ -92,6 +121,7 @@ export class LossWatch {
         this.#leaderLogs.set(name, { leaderEpoch, log });
     }
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
+    if (leaderEpoch === this.#leaderLogs.get(name)?.leaderEpoch) this.#noteHolders(node, partition);
   }
 
   /** Call this when an acks=all write is acknowledged. Throws a `Violation` if the write has not been committed yet. */
@@ -135,10 +165,20 @@ export class LossWatch {
     const { replicas } = imageOf(node).topicsById.get(topicId)!.partitions.get(topicPartition.partition)!;
     const holder = replicas.find((id) => intactBatches(this.#diskOf(id), name).some(isLost));
     if (holder !== undefined) throw new Violation(`${lost}, although the disk of broker ${holder} has some of them`);
-    const unflushed = (this.#unflushed.get(name) ?? []).filter(isLost);
-    const had = [...new Map(unflushed.map((batch) => [batch.baseOffset, batch])).values()];
-    if (had.reduce((sum, { count }) => sum + count, 0) !== to - from) {
-      throw new Violation(`${lost}, and they were not lost in a power failure`);
+    const lostFrom = (disks: readonly MemoryFileSystem[]): BatchView[] => {
+      const all = disks.flatMap((disk) => this.#unflushedOf(disk).get(name) ?? []).filter(isLost);
+      return [...new Map(all.map((batch) => [batch.baseOffset, batch])).values()];
+    };
+    const countOf = (all: readonly BatchView[]): number => all.reduce((sum, { count }) => sum + count, 0);
+    const had = lostFrom([...this.#unflushed.keys()]);
+    if (countOf(had) !== to - from) throw new Violation(`${lost}, and they were not lost in a power failure`);
+    const held = this.#heldUpTo.get(name) ?? new Map<number, number>();
+    for (const [id, end] of held) {
+      const own = lostFrom([this.#diskOf(id)]).filter(({ baseOffset }) => baseOffset < end);
+      if (replicas.includes(id) && countOf(own) < Math.min(end, to) - from) {
+        throw new Violation(`${lost}, and broker ${id} did not lose its copy in a power failure`);
+      }
+      held.set(id, Math.min(end, from));
     }
     had.sort((a, b) => a.baseOffset - b.baseOffset);
     return { partition: name, leader: node.id, leaderEpoch, from, to, batches: had };

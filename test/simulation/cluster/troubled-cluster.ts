@@ -14,7 +14,10 @@ export const MIN_ISR = 2;
 
 export class TroubledCluster extends BrokerCluster {
   readonly replicas = new ReplicaWatch(() => this.nodes);
-  readonly losses = new LossWatch((id) => this.machines.find(({ name }) => name === `node${id}`)!.disk);
+  readonly losses = new LossWatch(
+    (id) => this.machines.find(({ name }) => name === `node${id}`)!.disk,
+    () => this.nodes,
+  );
   /** Functions that clear the injected disk faults. */
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
   /** Machines whose disk has been full at some point since their broker last started serving. */
