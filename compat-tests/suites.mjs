@@ -293,6 +293,11 @@ export const suites = {
     programs: ['faults/faults.mjs'],
     args: '--nodes 1 --durable --faults power-cut --steps 100',
   },
+  'faults-failed-flush': {
+    does: 'a log is moved to a real ext4 file system on which a flush fails',
+    tier: 'nightly',
+    programs: ['faults/failed-flush.mjs'],
+  },
   'faults-durable-cluster': {
     does: 'the fault suite on three durable nodes, which may all lose power at once',
     tier: 'nightly',

@@ -60,7 +60,7 @@ export class BrokerCluster extends World {
     disks?: ReadonlyMap<number, MemoryFileSystem>,
   ): Promise<void> {
     for (const id of ids) {
-      const disk = disks?.get(id) ?? (await formattedDisk(id, voters));
+      const disk = disks?.get(id) ?? (await formattedDisk(id, voters, (settings['log.dirs'] ?? LOG_DIR).split(',')));
       const config = nodeConfig(id, voters, settings);
       const machine = this.add(
         `node${id}`,
@@ -215,14 +215,14 @@ function nodeConfig(id: number, voters: readonly number[], more: Readonly<Record
 }
 
 /** @param voters the controller IDs */
-async function formattedDisk(id: number, voters: readonly number[]): Promise<MemoryFileSystem> {
-  const key = `${id} of ${voters.join()}`;
+async function formattedDisk(id: number, voters: readonly number[], logDirs: string[]): Promise<MemoryFileSystem> {
+  const key = `${id} of ${voters.join()} in ${logDirs.join()}`;
   const formatted = disks.get(key);
   if (formatted !== undefined) return formatted;
   const clock = new VirtualTime();
   const fs = new MemoryFileSystem({ now: () => clock.now() });
   await formatDirectories({
-    ...{ nodeId: id, logDirs: [LOG_DIR], metadataLogDir: LOG_DIR },
+    ...{ nodeId: id, logDirs, metadataLogDir: logDirs[0]! },
     ...{ fs, clock, random: seededRandom(id) },
     clusterId: CLUSTER_ID,
     controllerEndpoint: { name: LISTENER, host: `node${id}`, port: CONTROLLER_PORT },

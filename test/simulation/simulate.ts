@@ -19,6 +19,8 @@ import { runQuorum } from './quorum.ts';
 import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
+import { type FaultCounts, runCrashPoints, runDamagedFiles, runDiskErrors } from './storage/crash-points.ts';
+import { runStorageCluster } from './storage/run-storage-cluster.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
 import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
@@ -30,6 +32,10 @@ const simulations: Readonly<Record<string, Simulation>> = {
   cluster: runCluster,
   durable: runDurableCluster,
   'power-cuts': runPowerCuts,
+  'crash-points': runCrashPoints,
+  'disk-errors': runDiskErrors,
+  'damaged-files': runDamagedFiles,
+  storage: runStorageCluster,
   balancing: runBalancing,
   tiered: runTieredCluster,
   transactions: runTransactions,
@@ -77,6 +83,9 @@ async function simulate(run: Simulation): Promise<void> {
         counts.lostRecords++;
         console.log(`seed ${seed}: excused: the write at ${partition}:${offset} was deduplicated under a reused epoch`);
       }
+      for (const [fault, count] of Object.entries(hasFaults(result) ? result.faults : {})) {
+        console.log(`seed ${seed}: ${count} ${fault}`);
+      }
       if (seeds.length === 1) console.log(`seed ${seed}:`, inspect(result, { depth: 1 }));
     } catch (failure) {
       counts.failed++;
@@ -84,6 +93,10 @@ async function simulate(run: Simulation): Promise<void> {
       console.log(`seed ${seed}: FAILED: ${seeds.length === 1 ? inspect(failure) : failure}`);
     }
   }
+}
+
+function hasFaults(result: unknown): result is FaultCounts {
+  return typeof result === 'object' && result !== null && 'faults' in result;
 }
 
 function hasLosses(

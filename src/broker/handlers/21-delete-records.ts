@@ -7,12 +7,15 @@ import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { DELETE_RECORDS } from '../../../protocol/schema/21-delete-records.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
 import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+
+const PARALLEL_FLUSHES = 8;
 
 export const deleteRecords = handler({
   api: DELETE_RECORDS,
@@ -28,6 +31,7 @@ export const deleteRecords = handler({
       ),
     }));
     const deletions = topics.flatMap(({ partitions }) => partitions);
+    await inParallel(deletions, PARALLEL_FLUSHES, persist);
     const unfinished = deletions.filter((deletion) => !isOver(deletion));
     if (unfinished.length > 0) {
       await new Promise<void>((complete) => {
@@ -93,6 +97,21 @@ function begin(
   }
 }
 
+/** Makes the leader's new log start offset durable, so that a crash cannot undo an acknowledged deletion. */
+async function persist(deletion: Deletion): Promise<void> {
+  try {
+    await deletion.partition?.log.saveManifest();
+  } catch (thrown) {
+    fail(deletion, thrown);
+  }
+}
+
+function fail(deletion: Deletion, thrown: unknown): void {
+  deletion.errorCode = toKafkaError(thrown).errorCode;
+  deletion.lowWatermark = -1;
+  deletion.partition = undefined;
+}
+
 /**
  * Whether the deletion is complete: every live replica's log start offset has reached the offset, or leadership was
  * lost.
@@ -106,8 +125,7 @@ function isOver(deletion: Deletion): boolean {
     deletion.errorCode = ErrorCode.NONE;
     deletion.lowWatermark = lowWatermark;
   } catch (thrown) {
-    deletion.errorCode = toKafkaError(thrown).errorCode;
-    deletion.lowWatermark = -1;
+    fail(deletion, thrown);
   }
   deletion.partition = undefined;
   return true;

@@ -22,8 +22,16 @@ export function logsWithLostRecords({ logs }: { readonly logs: Pick<LogManager, 
   return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
 }
 
+function logsWithHoles({ logs }: DataSafetySources): Log[] {
+  return [...logs.all()].filter(({ damagedFrom }) => damagedFrom !== undefined);
+}
+
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  const findings = [...lostRecordFindings(nodeId, logsWithLostRecords(sources)), ...replayFindings(nodeId, sources)];
+  const findings = [
+    ...holeFindings(nodeId, logsWithHoles(sources)),
+    ...lostRecordFindings(nodeId, logsWithLostRecords(sources)),
+    ...replayFindings(nodeId, sources),
+  ];
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
@@ -38,6 +46,10 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
  */
 export function dataSafetyProblems(sources: DataSafetySources): string[] {
   const problems: string[] = [];
+  const damaged = logsWithHoles(sources).length;
+  if (damaged > 0) {
+    problems.push(`records of ${count(damaged, 'partition')} were lost to disk damage; run samsa cluster for details`);
+  }
   const { length } = logsWithLostRecords(sources);
   if (length > 0) {
     problems.push(
@@ -90,8 +102,7 @@ function replayFindings(nodeId: number, { logs }: DataSafetySources): Finding[] 
 function lostRecordFindings(nodeId: number, logs: readonly Log[]): Finding[] {
   const [example] = logs[0]?.discarded.lostFiles ?? [];
   if (example === undefined) return [];
-  const named = logs.slice(0, MAX_NAMED).map(({ topicPartition }) => topicPartition);
-  const names = named.map(partitionName).join(', ') + (logs.length > named.length ? ', …' : '');
+  const { names, topics } = namesOf(logs);
   return [
     {
       status: 'problem',
@@ -99,7 +110,30 @@ function lostRecordFindings(nodeId: number, logs: readonly Log[]): Finding[] {
       advice:
         `They are saved in .log.lost files on that broker. Read them with samsa dump-log --print-data-log ${example}, ` +
         'produce the ones you need again, and then delete the files.',
-      topics: [...new Set(named.map(({ topic }) => topic))],
+      topics,
     },
   ];
+}
+
+function holeFindings(nodeId: number, logs: readonly Log[]): Finding[] {
+  const [log] = logs;
+  if (log === undefined) return [];
+  const { names, topics } = namesOf(logs);
+  const example = `${log.directory}/${log.holes.from(log.localStartOffset)[0]!.file}`;
+  return [
+    {
+      status: 'problem',
+      text: `broker ${nodeId} lost records of ${count(logs.length, 'partition')} to disk damage: ${names}`,
+      advice:
+        'Start the brokers of the other replicas, from which the records are copied. If there is no other copy, consumers ' +
+        `fail at the lost offsets until you accept the loss by deleting the .log.damaged files, such as ${example}.`,
+      topics,
+    },
+  ];
+}
+
+function namesOf(logs: readonly Log[]): { readonly names: string; readonly topics: string[] } {
+  const named = logs.slice(0, MAX_NAMED).map(({ topicPartition }) => topicPartition);
+  const names = named.map(partitionName).join(', ') + (logs.length > named.length ? ', …' : '');
+  return { names, topics: [...new Set(named.map(({ topic }) => topic))] };
 }

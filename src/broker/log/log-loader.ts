@@ -1,8 +1,8 @@
 /**
  * Loads a log from its directory. After a clean shutdown nothing is scanned: the log end offset is read from the tail
  * of the last segment. After a crash, all batches from the segment containing the recovery point onward are validated,
- * the log is truncated after the last valid one, and indexes, leader epochs and producer state are rebuilt. Kafka's
- * `LogLoader`.
+ * the log is truncated after the last valid one, and indexes, leader epochs and producer state are rebuilt. The
+ * table in `recovery/decision.ts` handles each fault. Kafka's `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -11,18 +11,30 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { formatEpochs, parseEpochs } from './directories/checkpoint-file.ts';
-import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
+import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, segmentFileName } from './directories/file-names.ts';
 import { isLogFile } from './directories/log-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
-import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
+import {
+  type DamageAt,
+  emptyBatch,
+  findDamage,
+  isTornEnd,
+  type KeptBytes,
+  keepBytes,
+  recordHole,
+  takeOut,
+} from './recovery/damage.ts';
+import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
+import { Holes } from './recovery/holes.ts';
+import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { batchSizeAt, hasHeaderAt, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
 import { IndexCache } from './segments/index-cache.ts';
 import { OffsetIndex } from './segments/offset-index.ts';
 import { OpenFiles } from './segments/open-files.ts';
-import { Segment } from './segments/segment.ts';
+import { MAX_RELATIVE_OFFSET, Segment } from './segments/segment.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 import { TransactionIndex } from './segments/transaction-index.ts';
 
@@ -38,11 +50,9 @@ export interface LoadedLog {
   readonly snapshots: Set<number>;
   /** Whether the leader epochs in memory differ from those in the checkpoint file. */
   readonly areEpochsDirty: boolean;
-  /**
-   * The first offset that was lost to corruption and has not been restored from another replica, or undefined if no
-   * records are missing.
-   */
-  readonly damagedFrom: number | undefined;
+  readonly holes: Holes;
+  readonly manifest: Manifest | undefined;
+  readonly mayHaveGaps: boolean;
   /** Whether this startup found corruption or truncated the log, so that acknowledged records may be missing. */
   readonly hasLostRecords: boolean;
   /** The names of the `.lost` and `.truncated` files. */
@@ -57,11 +67,12 @@ export async function loadLog(options: LogOptions): Promise<LoadedLog> {
  * A shared buffer for synchronously reading the end of each log. Reusing it avoids an allocation per log at startup.
  */
 const tailChunk = Buffer.alloc(4096);
+const ADVICE = 'A segment file was deleted or truncated; see "Damaged files" in docs/troubleshooting.md';
 const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
 
 class LogLoader {
   readonly #options: LogOptions;
-  readonly #logStartOffset: number;
+  #logStartOffset: number;
   readonly #recoveryPoint: number;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
@@ -72,7 +83,13 @@ class LogLoader {
   #epochs = new LeaderEpochs();
   #indexed = new Set<number>();
   #hasEpochs = false;
-  readonly #damagedOffsets: number[] = [];
+  readonly #manifest: Manifest | undefined;
+  #names: readonly string[] = [];
+  /** The base offsets of the segments that are shorter than the manifest says. */
+  readonly #shortened = new Set<number>();
+  /** Whether the manifest lists a segment after the last one that exists. */
+  #lacksLastSegment = false;
+  #wasRecovered = false;
   #hasLostRecords = false;
   /**
    * False if the leader epoch checkpoint is unusable, so that the epochs must be rebuilt from the batches. A power
@@ -93,6 +110,7 @@ class LogLoader {
     };
     this.#logger = isNew ? logger : logger.child({ log: partitionName(topicPartition) });
     this.#producers = new ProducerState(topicPartition);
+    this.#manifest = options.manifest === undefined ? undefined : new Manifest(this.#storage);
   }
 
   /** Loads the log. If loading fails, any files that were opened are closed again. */
@@ -107,11 +125,12 @@ class LogLoader {
 
   async #load(): Promise<LoadedLog> {
     const { isNew, wasCleanlyClosed } = this.#options;
-    const logStartOffset = this.#logStartOffset;
     if (!isNew) {
       await this.#list();
       this.#readEpochs();
+      await this.#checkManifest();
     }
+    const logStartOffset = this.#logStartOffset;
     const epochsVersion = this.#epochs.version;
     let logEndOffset: number;
     if (this.#segments.size === 0) {
@@ -142,45 +161,52 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
+    if (!isNew) await this.#checkEnd(logEndOffset);
     await this.#truncateEpochs(logEndOffset);
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     const start = this.#start;
     this.#epochs.truncateFromStart(start);
+    const names = this.#hasLostRecords ? this.#listNames() : this.#names;
+    const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
     return {
       storage: this.#storage,
       segments: this.#segments,
       logStartOffset: start,
       logEndOffset,
-      recoveryPoint: wasCleanlyClosed ? logEndOffset : Math.min(this.#recoveryPoint, logEndOffset),
+      recoveryPoint: isFlushed ? logEndOffset : Math.min(this.#recoveryPoint, logEndOffset),
       epochs: this.#epochs,
       producers: this.#producers,
       snapshots: this.#snapshots,
       areEpochsDirty,
       hasLostRecords: this.#hasLostRecords,
       discardedFiles: this.#discardedFiles,
-      damagedFrom: this.#damagedOffsets.filter((offset) => offset >= start && offset < logEndOffset).sort(ascending)[0],
+      holes: await Holes.load(this.#storage, names, this.#segments),
+      manifest: this.#manifest,
+      mayHaveGaps: this.#mayHaveGaps,
     };
   }
 
-  /** A tiered log may start before its first local segment, so its start offset can only come from the checkpoint. */
+  /** A tiered log may start before its first local segment, so its start offset is always the stored one. */
   get #start(): number {
     const isTiered = this.#options.config.tiering !== null;
     return isTiered ? this.#logStartOffset : Math.max(this.#logStartOffset, this.#segments.first()![0]);
   }
 
-  async #list(): Promise<void> {
+  #listNames(): string[] {
     const { fs, directory } = this.#storage;
-    const list = (): string[] => fs.startup.list(directory).flatMap((entry) => (entry.isDirectory ? [] : [entry.name]));
-    let names = list();
-    if (await completeSwap(this.#storage, names, this.#logger)) names = list();
+    return fs.startup.list(directory).flatMap((entry) => (entry.isDirectory ? [] : [entry.name]));
+  }
+
+  async #list(): Promise<void> {
+    let names = this.#listNames();
+    if (await completeSwap(this.#storage, names, this.#logger)) names = this.#listNames();
+    this.#names = names;
     const withTransactions = new Set<number>();
     for (const name of names) {
       // Track which files exist, because trying to open a missing file costs 30 µs.
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
-      const damagedOffset = offsetOfKept(name, '.damaged');
-      if (damagedOffset !== undefined) this.#damagedOffsets.push(damagedOffset);
       if (/\.log\.(lost|truncated)/.test(name) && isLogFile(name)) this.#discardedFiles.push(name);
       const snapshot = offsetOfFile(name, '.snapshot');
       if (snapshot !== undefined) this.#snapshots.add(snapshot);
@@ -191,23 +217,92 @@ class LogLoader {
     }
     for (const name of names) {
       const baseOffset = offsetOfFile(name, '.log');
-      if (baseOffset === undefined) continue;
-      const { size, modifiedMs } = fs.startup.stat(`${directory}/${name}`);
-      this.#segments.set(
-        baseOffset,
-        new Segment({
-          storage: this.#storage,
-          baseOffset,
-          createdMs: this.#options.clock.now(),
-          modifiedMs,
-          sizeInBytes: size,
-          hasIndexes: this.#indexed.has(baseOffset),
-          hasTransactions: withTransactions.has(baseOffset),
-        }),
-      );
+      if (baseOffset !== undefined) this.#addSegment(baseOffset, withTransactions.has(baseOffset));
     }
     this.#distrustTornTransactionIndexes(withTransactions);
     await this.#removeOrphans(names);
+  }
+
+  #addSegment(baseOffset: number, hasTransactions: boolean): Segment {
+    const { fs, directory } = this.#storage;
+    const { size, modifiedMs } = fs.startup.stat(`${directory}/${segmentFileName(baseOffset, '.log')}`);
+    const segment = new Segment({
+      storage: this.#storage,
+      baseOffset,
+      createdMs: this.#options.clock.now(),
+      modifiedMs,
+      sizeInBytes: size,
+      hasIndexes: this.#indexed.has(baseOffset),
+      hasTransactions,
+    });
+    this.#segments.set(baseOffset, segment);
+    return segment;
+  }
+
+  /** Loads the manifest, and compares its list with the segments that exist. */
+  async #checkManifest(): Promise<void> {
+    if (this.#options.manifest === 'outdated') await this.#manifest?.discard(this.#names);
+    else this.#manifest?.load(this.#names, this.#logger);
+    const facts = this.#manifest?.facts;
+    if (facts === undefined) return;
+    this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
+    // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
+    for (const [baseOffset, flushedBytes] of facts.segments.toReversed()) {
+      const segment = this.#segments.get(baseOffset);
+      const next = this.#segments.higher(baseOffset)?.[1];
+      if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
+      // The oldest segments of a tiered log are read from remote storage instead. An empty batch would hide them.
+      const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
+      if (isHead && this.#options.config.tiering !== null) this.#hasLostRecords = true;
+      else if (segment === undefined && next === undefined) this.#lacksLastSegment = true;
+      else if (segment === undefined && next !== undefined) {
+        this.#decide('missing segment', baseOffset, `a file is missing before ${next.path('.log')}`);
+        await this.#fillHole(baseOffset, next);
+      } else if (segment !== undefined && segment.sizeInBytes < flushedBytes) {
+        this.#shortened.add(baseOffset);
+        this.#indexed.delete(baseOffset);
+      }
+    }
+  }
+
+  /** Records a hole at the end of the log if it is known to have been longer. */
+  async #checkEnd(logEndOffset: number): Promise<void> {
+    // Apache Kafka lowers the recovery point only after a truncation, so a crash can leave it too high.
+    const isShort = logEndOffset < this.#recoveryPoint && this.#options.manifest !== 'outdated';
+    if (!isShort && !this.#lacksLastSegment) return;
+    this.#decide('short tail', logEndOffset, `the end of ${this.#storage.directory}`);
+    this.#hasLostRecords = true;
+    const kept = await recordHole(this.#storage, logEndOffset);
+    this.#logger.error(
+      { logEndOffset, kept },
+      `the log has lost its records from offset ${logEndOffset} on. ${ADVICE}`,
+    );
+    await this.#manifest?.unlist((baseOffset) => !this.#segments.has(baseOffset));
+  }
+
+  /** Records the offsets from `offset` up to the segment `next` as a hole, and creates a segment that covers them. */
+  async #fillHole(offset: number, next: Segment): Promise<Segment> {
+    const { fs, directory } = this.#storage;
+    const from = Math.max(offset, this.#logStartOffset);
+    const nextOffset = Math.min(next.baseOffset, offset + MAX_RELATIVE_OFFSET);
+    if (from < nextOffset) {
+      this.#hasLostRecords = true;
+      const kept = await recordHole(this.#storage, from);
+      this.#logger.error(
+        { next: next.path('.log'), kept },
+        `no segment has the offsets ${from} to ${nextOffset - 1}; all other records are available. ${ADVICE}`,
+      );
+    }
+    // If the file was emptied rather than removed, it is replaced.
+    await this.#segments.get(offset)?.close();
+    this.#indexed.delete(offset);
+    const path = `${directory}/${segmentFileName(offset, '.log')}`;
+    const leaderEpoch = this.#epochs.epochFor(from) ?? -1;
+    await fs.replaceFile(path, Buffer.concat(emptyBatch({ offset, nextOffset, leaderEpoch })));
+    // Retention goes by this time, because the segment has no timestamps.
+    await fs.setModifiedMs(path, await next.lastModifiedMs());
+    await this.#manifest?.unlist((baseOffset) => baseOffset === offset);
+    return this.#addSegment(offset, await fs.exists(`${directory}/${segmentFileName(offset, '.txnindex')}`));
   }
 
   /**
@@ -267,7 +362,7 @@ class LogLoader {
     for (const segment of this.#segments.values()) {
       if (segment.sizeInBytes > 0 && !this.#indexed.has(segment.baseOffset)) return false;
     }
-    return true;
+    return this.#shortened.size === 0;
   }
 
   /** The log end offset after a clean shutdown; `undefined` if the last segment does not end with a complete batch. */
@@ -320,15 +415,27 @@ class LogLoader {
   // Recovery
 
   get #mayHaveGaps(): boolean {
-    return this.#options.wasCompacted === true || this.#options.config.cleanupPolicy.has('compact');
+    const { wasCompacted, config } = this.#options;
+    return this.#manifest?.facts?.mayHaveGaps === true || wasCompacted === true || config.cleanupPolicy.has('compact');
   }
 
-  /** Whether no power failure can have lost a write at or below `offset`. */
-  #hasAllWrites(offset: number): boolean {
-    return this.#options.keptWrites || this.#options.wasCleanlyClosed || offset < this.#recoveryPoint;
+  /**
+   * Looks a fault up in the recovery table. Throws CORRUPT_MESSAGE if the log must not be loaded.
+   * @param lastOffset the last offset that the fault affects, if it is known
+   */
+  #decide(fault: LogFault, offset: number, where: string, lastOffset = offset): Exclude<Remedy, 'refuse'> {
+    const { keptWrites, wasCleanlyClosed, committedOffset = -1, refusesDamage = false } = this.#options;
+    const isFlushed = keptWrites === true || wasCleanlyClosed === true || lastOffset < this.#recoveryPoint;
+    const isCommitted = offset <= committedOffset;
+    const remedy = remedyFor(fault, { isFlushed, isCommitted, refusesHoles: refusesDamage });
+    if (remedy !== 'refuse') return remedy;
+    const cause = fault.endsWith('tail') ? 'the cause is not an interrupted write' : 'valid records follow';
+    const why = isCommitted ? `records up to ${committedOffset} were committed` : cause;
+    throw new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
   }
 
   async #recover(from: number): Promise<number> {
+    this.#wasRecovered = true;
     const recoveryPoint = this.#recoveryPoint;
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
     let firstBase = first[0];
@@ -343,15 +450,22 @@ class LogLoader {
     await this.#loadProducers(firstBase, false);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
-      if (segment.baseOffset > nextOffset && !this.#mayHaveGaps && !this.#acceptGap(nextOffset, segment)) {
-        // The end of the previous segment was lost in a power failure, although the segment after it had already
-        // reached the disk.
-        this.#logger.warn(
-          { nextOffset, next: segment.baseOffset },
-          'the end of a segment is missing; truncating the log there',
-        );
-        await this.#cutSegmentsFrom(nextOffset + 1);
-        break;
+      const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
+      if (segment.baseOffset > nextOffset && (isShortened || !this.#mayHaveGaps)) {
+        const where = `a file is missing before ${segment.path('.log')}`;
+        const fault = isShortened ? 'missing segment' : 'gap';
+        if (this.#decide(fault, nextOffset, where, segment.baseOffset - 1) === 'truncate') {
+          // The end of the previous segment was lost in a power failure, although this segment had reached the disk.
+          this.#logger.warn(
+            { nextOffset, next: segment.baseOffset },
+            'the end of a segment is missing; truncating the log there',
+          );
+          await this.#cutSegmentsFrom(nextOffset + 1);
+          break;
+        }
+        if (segment.baseOffset > this.#logStartOffset) {
+          await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
+        }
       }
       this.#producers.advanceTo(segment.baseOffset);
       const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);
@@ -362,30 +476,8 @@ class LogLoader {
       }
     }
     await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
+    await this.#manifest?.unlist((baseOffset) => this.#shortened.has(baseOffset));
     return nextOffset;
-  }
-
-  /**
-   * Handles missing offsets between `offset` and the segment `next`. Returns false if they may be unflushed writes, in
-   * which case the log must be truncated. Otherwise the later segments are kept, and the log is marked as damaged so
-   * that a follower fetches the range again.
-   */
-  #acceptGap(offset: number, next: Segment): boolean {
-    const { committedOffset = -1, refusesDamage } = this.#options;
-    const where = `a file is missing before ${next.path('.log')}`;
-    if (offset <= committedOffset) throw damaged(offset, where, `records up to ${committedOffset} were committed`);
-    if (!this.#hasAllWrites(next.baseOffset - 1)) return false;
-    if (refusesDamage) throw damaged(offset, where, 'valid records follow');
-    const from = Math.max(offset, this.#logStartOffset);
-    if (from >= next.baseOffset) return true;
-    this.#hasLostRecords = true;
-    this.#damagedOffsets.push(from);
-    this.#logger.warn(
-      { next: next.path('.log') },
-      `no segment has the offsets ${from} to ${next.baseOffset - 1}; all other records are available. ` +
-        'Unless the topic was once compacted, a segment file was deleted or truncated',
-    );
-    return true;
   }
 
   async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
@@ -397,6 +489,7 @@ class LogLoader {
       indexIntervalBytes: config.indexIntervalBytes,
       limit,
       gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
+      flushedOffset: this.#recoveryPoint,
       logger: this.#logger,
       producers: this.#producers,
       epochs: this.#epochs,
@@ -405,38 +498,32 @@ class LogLoader {
     return recovery.run();
   }
 
-  /**
-   * Handles an invalid batch. If no writes can have been lost, the batch must be corrupt, and any valid batches after
-   * it are kept. After a power failure, however, writes may be missing from the middle of the segment, so the log is
-   * truncated at the gap, as in Apache Kafka. Returns true if the segment was repaired, and false if it must be
-   * truncated at the batch.
-   */
+  /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
-    const { committedOffset = -1, refusesDamage } = this.#options;
     const parts = await findDamage(segment, at, limit);
     const path = segment.path('.log');
-    const where = `byte ${at.position} of ${path}`;
-    const hasAllWrites = this.#hasAllWrites(at.offset);
-    if (parts.length > 0 && hasAllWrites) {
-      if (refusesDamage) throw damaged(at.offset, where, 'valid records follow');
-      const kept = await takeOut(segment, this.#storage, parts);
+    const end = segment.sizeInBytes;
+    const tailFault = async (): Promise<LogFault> =>
+      (await isTornEnd(segment, at.position)) ? 'torn tail' : 'invalid tail';
+    const fault = parts.length > 0 ? 'invalid batch' : await tailFault();
+    const remedy = this.#decide(fault, at.offset, `byte ${at.position} of ${path}`);
+    if (remedy === 'hole') {
       this.#hasLostRecords = true;
-      this.#damagedOffsets.push(...parts.map(({ offset }) => offset));
-      const lostOffsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
+      await this.#manifest?.unlist((baseOffset) => baseOffset === segment.baseOffset);
+      const isTail = parts.length === 0;
+      const kept = isTail
+        ? [await keepBytes(segment, this.#storage, { ...at, end, suffix: '.damaged' })]
+        : await takeOut(segment, this.#storage, parts);
+      if (isTail) await this.#storage.fs.syncDirectory(this.#storage.directory);
+      const lostOffsets = isTail
+        ? [`${at.offset} and above`]
+        : parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
       this.#logger.error(
         { segment: path, lostOffsets, kept },
         `the log is damaged on disk: offsets ${lostOffsets.join(', ')} are unreadable; all other records are available. ` +
           `The damaged bytes are kept; read them with: samsa dump-log --print-data-log ${kept[0]}`,
       );
-      return true;
-    }
-    if (at.offset <= committedOffset) {
-      throw damaged(at.offset, where, `records up to ${committedOffset} were committed`);
-    }
-    const end = segment.sizeInBytes;
-    if (parts.length === 0 && hasAllWrites && !(await isTornEnd(segment, at.position))) {
-      if (refusesDamage) throw damaged(at.offset, where, 'the cause is not an interrupted write');
-      await this.#keep(segment, { ...at, end });
+      return !isTail;
     }
     for (const [index, part] of parts.entries()) {
       await this.#keep(segment, part);
@@ -487,7 +574,8 @@ class LogLoader {
   }
 
   async #removeSegmentsFrom(offset: number): Promise<void> {
-    for (const segment of [...this.#segments.values(offset)]) {
+    await this.#manifest?.unlist((baseOffset) => baseOffset >= offset);
+    for (const segment of [...this.#segments.values(offset)].reverse()) {
       this.#segments.delete(segment.baseOffset);
       await segment.remove();
     }
@@ -499,8 +587,4 @@ class LogLoader {
       await this.#storage.fs.remove(`${this.#storage.directory}/${segmentFileName(offset, '.snapshot')}`);
     }
   }
-}
-
-function damaged(offset: number, where: string, why: string): KafkaError {
-  return new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
 }

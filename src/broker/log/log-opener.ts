@@ -142,6 +142,7 @@ export class LogOpener {
       logStartOffset: home.logStart(topicPartition),
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
+      manifest: home.wasUsedByKafka ? 'outdated' : 'current',
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
       onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
         if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
@@ -158,6 +159,10 @@ export class LogOpener {
       diskSpace: diskSpaces?.get(home.path),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
+      onOtherFailure: () => {
+        home.hasFailedLog = true;
+        this.#options.onLogFailure?.();
+      },
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });
     // If recovery truncated flushed records, the records that replace them must not count as flushed.

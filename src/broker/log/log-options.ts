@@ -48,7 +48,12 @@ export interface LogOptions {
    * batches are served.
    */
   readonly refusesDamage?: boolean;
-  /** Whether the log was ever compacted. Its offsets may then have gaps, regardless of the current cleanup policy. */
+  /**
+   * Enables the log's `Manifest`. If it is `outdated`, Apache Kafka has used the log last, so any existing one is
+   * discarded. The metadata log has none, because its snapshots define what it must contain.
+   */
+  readonly manifest?: 'current' | 'outdated';
+  /** Whether Kafka's cleaner checkpoint lists the log. Its offsets may then have gaps, even if no manifest says so. */
   readonly wasCompacted?: boolean;
   /**
    * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
@@ -75,6 +80,8 @@ export interface LogOptions {
   readonly onCorruption?: (from: number, to: number) => void;
   /** Called once when the disk fails. The log then rejects all operations. */
   readonly onStorageFailure?: (error: KafkaError) => void;
+  /** Called instead if the log fails although its disk works, which indicates a bug. */
+  readonly onOtherFailure?: () => void;
 }
 
 export const DEFAULT_PRODUCER_ID_EXPIRATION_MS = 24 * 60 * 60 * 1000;

@@ -8,6 +8,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
+import type { Hole } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
@@ -55,7 +56,9 @@ export class LogReader {
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
     if (from < this.#log.localStartOffset) return this.#requireRemote().read(from, limits);
-    const bound = this.#bound(limits.isolation);
+    const hole = this.#holeAhead(from, limits.isolation);
+    if (hole !== undefined && hole.from <= from) throw lostIn(name, hole);
+    const bound = Math.min(this.#bound(limits.isolation), hole?.from ?? Number.POSITIVE_INFINITY);
     const segment = this.#log.segments.floor(from)?.[1];
     const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
     const data = await (tail === undefined
@@ -64,6 +67,8 @@ export class LogReader {
           throw error;
         })
       : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
+    // Compaction may have removed all records between `from` and the hole.
+    if (data.sizeInBytes === 0 && limits.minOneMessage && bound === hole?.from) throw lostIn(name, hole);
     // If the segment was deleted or compacted during the read, its list of aborted transactions is unreliable, so
     // retry.
     const isOutdated = limits.isolation === 'lastStable' && this.#log.segments.floor(from)?.[1] !== segment;
@@ -74,6 +79,7 @@ export class LogReader {
   readNow(from: number, { maxBytes, minOneMessage, isolation }: ReadLimits): FetchData | undefined {
     const { isReadable, localStartOffset, logEndOffset } = this.#log;
     if (!isReadable || from < localStartOffset || from > logEndOffset) return undefined;
+    if (this.#holeAhead(from, isolation) !== undefined) return undefined;
     const bound = this.#bound(isolation);
     const abortedTransactions = isolation === 'lastStable' ? [] : null;
     if (from >= bound) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
@@ -82,6 +88,11 @@ export class LogReader {
     if (tail === undefined) return undefined;
     const { records, sizeInBytes, nextOffset } = tail;
     return { records, sizeInBytes, nextOffset, abortedTransactions };
+  }
+
+  /** Consumers must not skip a hole unawares. Replicas and coordinators read past it. */
+  #holeAhead(from: number, isolation: Isolation): Hole | undefined {
+    return isolation === 'logEnd' ? undefined : this.#log.holes.ahead(from);
   }
 
   /** The exclusive upper bound: only batches that end below this offset are returned. */
@@ -261,6 +272,11 @@ export class LogReader {
     const leaderEpoch = partitionLeaderEpoch >= 0 ? partitionLeaderEpoch : (this.#log.epochs.epochFor(offset) ?? -1);
     return { offset, timestamp, leaderEpoch };
   }
+}
+
+function lostIn(name: string, { from, to }: Hole): KafkaError {
+  const lost = `offsets ${from} to ${to - 1} of ${name} were lost to disk damage`;
+  return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/troubleshooting.md`);
 }
 
 /**

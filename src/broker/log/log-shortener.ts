@@ -20,6 +20,8 @@ interface Truncation {
   readonly offset: number;
   /** The base offset of the last segment after the truncation. Default: `offset`. */
   readonly lastSegmentOffset?: number;
+  /** The offset after the last batch that is kept, which a gap may put below `offset`. Default: 0, for none. */
+  readonly recordsEnd?: number;
   /** The upper bound for the log start offset after the truncation. Default: `offset`. */
   readonly start?: number;
 }
@@ -41,6 +43,7 @@ export class LogShortener {
     const log = this.#log;
     if (offset >= log.logEndOffset) {
       log.epochs.truncateFromEnd(log.logEndOffset);
+      await log.holes.truncateTo(log.logEndOffset);
       return;
     }
     if (offset < log.segments.first()![0]) {
@@ -49,8 +52,9 @@ export class LogShortener {
       await this.startAnew(Math.min(offset, log.logStartOffset));
       return;
     }
-    const lastSegmentOffset = log.segments.floor(offset)![0];
-    await this.#truncate({ offset, lastSegmentOffset }, async () => {
+    const [lastSegmentOffset, last] = log.segments.floor(offset)!;
+    const recordsEnd = await last.endBefore(offset);
+    await this.#truncate({ offset, lastSegmentOffset, recordsEnd }, async () => {
       await log.removeSegmentsAbove(offset);
       await log.active.truncateTo(offset);
       log.tail.clear();
@@ -112,7 +116,7 @@ export class LogShortener {
    */
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
-    const { offset, lastSegmentOffset = offset, start = offset } = target;
+    const { offset, lastSegmentOffset = offset, recordsEnd = 0, start = offset } = target;
     log.markTruncation();
     try {
       await log.backgroundDone();
@@ -120,12 +124,15 @@ export class LogShortener {
       await log.betweenFlushes(async () => {
         // The recovery point must be below the end of the new last segment, whose index files will contain stale
         // entries.
-        log.lowerRecoveryPoint(Math.max(lastSegmentOffset, offset - 1));
+        log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
+        log.endsInGap(target.recordsEnd ?? offset, offset);
         this.#nextStart = start;
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
+        await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         await cut();
         await this.#endAt(offset);
       });
+      await log.saveManifest();
     } finally {
       this.#nextStart = Number.POSITIVE_INFINITY;
       // Invalidate copies and compactions that started during the truncation: they may have read records that are now
@@ -141,7 +148,7 @@ export class LogShortener {
     await this.producersAt(offset, log.producers);
     log.producers.onHighWatermark(log.highWatermark);
     await log.syncTruncation();
-    await log.forgetDamage(offset);
+    await log.holes.truncateTo(offset);
   }
 
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
@@ -222,6 +229,7 @@ export class LogShortener {
       for (const segment of deletable) await segment.sync();
       await log.storage.fs.syncDirectory(log.storage.directory);
     }
+    await log.saveManifest(deletable);
     await log.removeSegments(deletable);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;

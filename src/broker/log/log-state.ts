@@ -8,11 +8,12 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
+import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
-import { offsetOfKept, segmentFileName } from './directories/file-names.ts';
+import { segmentFileName } from './directories/file-names.ts';
 import { JournaledSegment } from './journal/journaled-segment.ts';
 import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
@@ -20,7 +21,8 @@ import type { LogConfig } from './log-config.ts';
 import type { LoadedLog } from './log-loader.ts';
 import type { LogOptions } from './log-options.ts';
 import { PartitionMetadataFile } from './partition-metadata-file.ts';
-import { copyDamaged } from './recovery/damage.ts';
+import type { Holes } from './recovery/holes.ts';
+import type { LogFacts, Manifest } from './recovery/manifest.ts';
 import { Segment } from './segments/segment.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
@@ -36,6 +38,7 @@ export class LogState {
   readonly snapshots: Set<number>;
   readonly tail: TailCache;
   readonly hasLostRecords: boolean;
+  readonly holes: Holes;
   readonly #segments: OrderedMap<number, Segment>;
   #config: LogConfig;
   #active: Segment;
@@ -45,8 +48,9 @@ export class LogState {
   #highWatermark: number;
   #recoveryPoint: number;
   #truncations = 0;
+  /** The offsets without records that the last truncation left at the end of the log. */
+  #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
   #lastFlushMs: number;
-  #damagedFrom: number | undefined;
   #mayHaveGaps: boolean;
   #life: Life = 'open';
   readonly #options: LogOptions;
@@ -58,6 +62,10 @@ export class LogState {
   readonly #sealing = new Set<Segment>();
   #closeController: AbortController | undefined;
   readonly #flushes = new Mutex();
+  readonly #manifest: Manifest | undefined;
+  readonly #manifestWrites = new Mutex();
+  /** Segments that the manifest must not list, because they are about to be removed. */
+  readonly #unlisted = new WeakSet<Segment>();
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
   /** Whether everything needed for a clean shutdown has been written. */
   #isComplete = false;
@@ -81,10 +89,10 @@ export class LogState {
     this.name = partitionName({ topic, partition });
     this.#options = options;
     const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
-    this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced);
+    this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced, options.isNew === true);
     this.storage = storage;
     this.#config = options.config;
-    this.#mayHaveGaps = options.wasCompacted === true || options.config.cleanupPolicy.has('compact');
+    this.#mayHaveGaps = loaded.mayHaveGaps;
     this.#segments = loaded.segments;
     this.#active = loaded.segments.last()![1];
     this.producers = loaded.producers;
@@ -96,7 +104,8 @@ export class LogState {
     this.#highWatermark = this.localStartOffset;
     this.#recoveryPoint = loaded.recoveryPoint;
     this.#lastFlushMs = options.clock.now();
-    this.#damagedFrom = loaded.damagedFrom;
+    this.holes = loaded.holes;
+    this.#manifest = loaded.manifest;
     this.hasLostRecords = loaded.hasLostRecords;
     this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
     this.tail = new TailCache(options.tailBudget ?? new TailBudget());
@@ -127,7 +136,10 @@ export class LogState {
   }
 
   get damagedFrom(): number | undefined {
-    return this.#damagedFrom;
+    if (this.holes.isEmpty) return undefined;
+    const start = this.localStartOffset;
+    const [first] = this.holes.from(start);
+    return first === undefined ? undefined : Math.min(Math.max(first.from, start), this.#logEndOffset);
   }
 
   get mayHaveGaps(): boolean {
@@ -141,6 +153,66 @@ export class LogState {
   updateConfig(config: LogConfig): void {
     this.#config = config;
     this.#mayHaveGaps ||= config.cleanupPolicy.has('compact');
+  }
+
+  allowGaps(): void {
+    this.#mayHaveGaps = true;
+  }
+
+  // The manifest
+
+  /**
+   * Stores the log's current facts. On a full disk it withdraws the old ones instead, and returns false.
+   * @param leaving the segments that the caller is about to remove
+   */
+  saveManifest(leaving: readonly Segment[] = []): Promise<boolean> {
+    for (const segment of leaving) this.#unlisted.add(segment);
+    return this.#manifestWrites.run(async () => {
+      const facts = this.#unsavedFacts;
+      return facts === undefined || this.#manifest!.writeOrWithdraw(facts);
+    });
+  }
+
+  /** Like `saveManifest`, but also makes sure that the log's directory itself survives a power failure. */
+  async saveStart(): Promise<boolean> {
+    if (this.#recoveryPoint === 0) await this.#flushes.run(() => this.#syncNames());
+    return this.saveManifest();
+  }
+
+  /**
+   * Prepares the manifest for a truncation that may change the segments from `baseOffset` on, and may lower the start
+   * offset to `start`. Unlike `saveManifest`, this fails on a full disk, because the old start would hide new records.
+   */
+  beforeTruncation(baseOffset: number, start: number): Promise<void> {
+    return this.#manifestWrites.run(async () => {
+      if (this.#manifest?.facts === undefined) return;
+      const { logStartOffset, mayHaveGaps, segments } = this.#facts;
+      await this.#manifest.write({
+        logStartOffset: Math.min(logStartOffset, start),
+        mayHaveGaps,
+        segments: segments.filter(([offset]) => offset < baseOffset),
+      });
+    });
+  }
+
+  get #facts(): LogFacts {
+    const all = [...this.#segments.values()];
+    const segments = all.flatMap((segment, at): LogFacts['segments'] => {
+      if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
+      const isFlushed = (all[at + 1]?.baseOffset ?? Number.POSITIVE_INFINITY) <= this.#recoveryPoint;
+      return [[segment.baseOffset, isFlushed ? segment.sizeInBytes : 0]];
+    });
+    return { logStartOffset: this.#logStartOffset, mayHaveGaps: this.#mayHaveGaps, segments };
+  }
+
+  /** Undefined if the manifest is up to date. A log with a single segment from offset 0 and no gaps needs none. */
+  get #unsavedFacts(): LogFacts | undefined {
+    if (this.#manifest === undefined) return undefined;
+    const isPlain =
+      this.#segments.size === 1 && this.#logStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
+    if (isPlain && this.#manifest.facts === undefined) return undefined;
+    const facts = this.#facts;
+    return this.#manifest.has(facts) ? undefined : facts;
   }
 
   // Offsets
@@ -221,6 +293,11 @@ export class LogState {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
   }
 
+  /** Notes that a truncation to `to` keeps only the batches below `from`. */
+  endsInGap(from: number, to: number): void {
+    this.#gapAtEnd = from < to ? { from, to } : undefined;
+  }
+
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
     await this.removeSegments([...this.#segments.values(offset + 1)].reverse());
@@ -276,6 +353,9 @@ export class LogState {
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
     if (this.#mayHaveGaps) await this.flushTo(baseOffset);
+    // List the first segment before it has a successor. Otherwise, losing it would look like retention.
+    if (this.#segments.size === 1)
+      await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts));
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
@@ -298,6 +378,7 @@ export class LogState {
       this.#isDirectoryDirty = true;
       await this.flushTo(baseOffset);
       this.#sealing.delete(old);
+      await this.saveManifest();
     };
     this.inBackground('roll', seal);
     this.#options.logger.debug({ log: this.name, baseOffset, sealedBytes: old.sizeInBytes }, 'rolled a new segment');
@@ -306,7 +387,7 @@ export class LogState {
   /**
    * Removes segments from the log immediately, but deletes their files only after `file.delete.delay.ms`, because
    * readers may still be using them. The files are renamed in the given order, so start at an end of the log: if a
-   * crash left a gap between segments, recovery would truncate the log there.
+   * crash left a gap between segments, recovery would truncate the log there. The manifest must not list them.
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) this.#segments.delete(segment.baseOffset);
@@ -328,6 +409,7 @@ export class LogState {
    * one (see `completeSwap`).
    */
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
+    await this.saveManifest(old);
     await cleaned.changeSuffix('.swap');
     const removed = this.removeSegments(old);
     this.#segments.set(cleaned.baseOffset, cleaned);
@@ -338,6 +420,7 @@ export class LogState {
     const merged = new Set(old.map(({ baseOffset }) => baseOffset));
     merged.delete(cleaned.baseOffset);
     await this.removeSnapshots((at) => merged.has(at));
+    this.inBackground('write the manifest of', async () => void (await this.saveManifest()));
   }
 
   /**
@@ -348,24 +431,6 @@ export class LogState {
     await this.#active.sync();
     await this.storage.fs.syncDirectory(this.storage.directory);
     await this.#epochCheckpoint.write(this.#logEndOffset);
-  }
-
-  /**
-   * After a truncation, clears any record of corruption at or above `offset`, because those offsets will be fetched
-   * from the leader again.
-   */
-  async forgetDamage(offset: number): Promise<void> {
-    if (this.#damagedFrom === undefined) return;
-    const { fs, directory } = this.storage;
-    for (const { name } of await fs.list(directory)) {
-      if ((offsetOfKept(name, '.damaged') ?? -1) >= offset) await fs.remove(`${directory}/${name}`);
-    }
-    if (this.#damagedFrom >= offset) this.#damagedFrom = undefined;
-  }
-
-  async inheritDamage({ damagedFrom, storage }: LogState): Promise<void> {
-    this.#damagedFrom = damagedFrom;
-    if (damagedFrom !== undefined) await copyDamaged(storage, this.storage.directory);
   }
 
   /**
@@ -397,9 +462,16 @@ export class LogState {
 
   /**
    * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it stays below a
-   * segment's end until that segment's index files are durable (ADR 0021).
+   * segment's end until that segment's index files are durable (ADR 0021). It is never in a gap at the end of the log,
+   * because startup takes a log that ends below it for damaged.
    */
   get recoveryPointCheckpoint(): number {
+    const offset = this.#indexedRecoveryPoint;
+    const gap = this.#gapAtEnd;
+    return gap !== undefined && offset <= gap.to ? Math.min(offset, gap.from) : offset;
+  }
+
+  get #indexedRecoveryPoint(): number {
     if (this.#isComplete) return this.#recoveryPoint;
     const [segment = this.#active] = this.#sealing;
     if (segment === this.#active && segment.areIndexesWritten) return this.#recoveryPoint;
@@ -423,6 +495,7 @@ export class LogState {
       this.#active.isActive ||
       this.#lacksSnapshot ||
       !isFlushed ||
+      this.#unsavedFacts !== undefined ||
       this.#epochCheckpoint.pending(this.#logEndOffset) !== undefined
     );
   }
@@ -446,6 +519,8 @@ export class LogState {
         await this.#epochCheckpoint.write(this.#logEndOffset, (path, text) => batch.replaceFile(path, text));
         this.#recoveryPoint = this.#logEndOffset;
       }
+      const facts = this.#unsavedFacts;
+      if (facts !== undefined) await this.#manifest!.write(facts, batch && ((...file) => batch.replaceFile(...file)));
     }
     this.#isComplete = true;
   }
@@ -617,8 +692,8 @@ export class LogState {
   }
 
   /**
-   * Handles a failed write, flush or rename. The log's contents are now uncertain, so it goes offline, as the log
-   * directory does in Kafka.
+   * Handles a failed change. The log's contents are now uncertain, so it goes offline. Only an I/O error also takes its
+   * log directory offline.
    */
   fail(error: unknown, what: string): KafkaError {
     if (error instanceof KafkaError) return error;
@@ -636,7 +711,8 @@ export class LogState {
         { log: this.name, err: error },
         `${failure.message}; the log rejects all reads and writes`,
       );
-      this.#options.onStorageFailure?.(failure);
+      if (isFileSystemError(error)) this.#options.onStorageFailure?.(failure);
+      else this.#options.onOtherFailure?.();
     }
     return failure;
   }

@@ -3,6 +3,7 @@
  * level, truncation and retention. It never advances its own high watermark and knows nothing about requests.
  */
 
+import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorOperation } from '../../../protocol/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
@@ -28,6 +29,7 @@ import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from '.
 import { LogReader, type OffsetAtTimestamp } from './log-reader.ts';
 import { LogShortener } from './log-shortener.ts';
 import { LogState } from './log-state.ts';
+import type { Holes } from './recovery/holes.ts';
 import type { Segment } from './segments/segment.ts';
 import { renameDirectory } from './segments/segment-files.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
@@ -62,6 +64,8 @@ export class Log {
     // broker process. If `flush.messages` requires it, flush them before serving them. If the flush fails, the returned
     // log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
+    // List the segments that recovery has changed again.
+    if (log.hasLostRecords) await log.saveManifest().catch(() => {});
     return log;
   }
 
@@ -156,10 +160,11 @@ export class Log {
     return this.#state.truncations;
   }
 
-  /**
-   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined if no records
-   * were lost, or if the log has since been truncated to below that offset.
-   */
+  get holes(): Pick<Holes, 'isEmpty' | 'from' | 'forgetAccepted'> {
+    return this.#state.holes;
+  }
+
+  /** The first local offset that is in a hole; undefined if no records were lost to disk damage. */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
   }
@@ -175,6 +180,11 @@ export class Log {
   /** Whether compaction may have left gaps in the log's offsets. */
   get mayHaveGaps(): boolean {
     return this.#state.mayHaveGaps;
+  }
+
+  /** Call this before the log takes records from one that may have gaps. */
+  allowGaps(): void {
+    this.#state.allowGaps();
   }
 
   get sizeInBytes(): number {
@@ -394,11 +404,24 @@ export class Log {
   }
 
   /**
-   * Advances the log start offset. Records below it are no longer served.
+   * Advances the log start offset. Records below it are no longer served, but a crash can bring them back until
+   * `saveManifest` has resolved.
    * @throws OFFSET_OUT_OF_RANGE if `offset` is above the high watermark
    */
   incrementLogStartOffset(offset: number): void {
     this.#shortener.incrementLogStartOffset(offset);
+  }
+
+  /** Makes the log start offset durable. Rejects with KAFKA_STORAGE_ERROR, but stays online, if the disk is full. */
+  async saveManifest(): Promise<void> {
+    const save = async () => this.#successor ?? (await this.#state.saveStart());
+    const outcome = this.#successor ?? (await this.#alone('write the manifest of', save));
+    if (outcome instanceof Log) return outcome.saveManifest();
+    if (outcome) return;
+    throw new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `cannot store the start offset of ${this.#state.name}: the disk is full`,
+    );
   }
 
   /**
@@ -528,12 +551,14 @@ export class Log {
     if (failure !== undefined) throw failure.error;
   }
 
-  /**
-   * Copies the `.damaged` files of `log` to this log, so that the offsets lost to corruption are still known after a
-   * restart.
-   */
-  inheritDamage(log: Log): Promise<void> {
-    return this.#state.inheritDamage(log.#state);
+  /** Takes over the holes of the log that this one was copied from. */
+  inheritHoles(log: Log): Promise<void> {
+    return this.#alone('record the holes of', () => this.#state.holes.inherit(log.#state.holes));
+  }
+
+  /** Takes over the transactions that were verified for the log that this one replaces, but have no record yet. */
+  inheritVerifications(log: Log): void {
+    this.#state.producers.inheritVerifications(log.#state.producers);
   }
 
   /**

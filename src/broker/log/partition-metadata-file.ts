@@ -6,9 +6,14 @@ export class PartitionMetadataFile {
   readonly #storage: LogStorage;
   #topicId: string;
   #isSynced: boolean;
+  readonly #isNew: boolean;
 
-  /** @param isSynced whether the file is known to be durable */
-  constructor(storage: LogStorage, topicId: string, isSynced: boolean) {
+  /**
+   * @param isSynced whether the file is known to be durable
+   * @param isNew whether this process wrote the file
+   */
+  constructor(storage: LogStorage, topicId: string, isSynced: boolean, isNew: boolean) {
+    this.#isNew = isNew;
     this.#storage = storage;
     this.#topicId = topicId;
     this.#isSynced = isSynced;
@@ -41,6 +46,12 @@ export class PartitionMetadataFile {
     const { fs } = this.#storage;
     if (!(await fs.exists(this.#path))) return;
     const file = await fs.open(this.#path);
-    await file.sync().finally(() => file.close());
+    try {
+      // Write the file again, because a failed flush in an earlier process may have marked its page as clean.
+      if (!this.#isNew) await file.write([await fs.readFile(this.#path)], 0);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
   }
 }

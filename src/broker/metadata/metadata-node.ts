@@ -24,7 +24,7 @@ import type { ControllerConfig } from './controller-config.ts';
 import { previousBrokerEpoch } from './directories/clean-shutdown.ts';
 import { type DataDirectoriesOptions, openDataDirectories } from './directories/data-directories.ts';
 import { DirectoryError } from './directories/meta-properties.ts';
-import { checkMetadataAge, committedOffset, followedOffset } from './directories/metadata-log-check.ts';
+import { checkMetadataAge, committedOffset } from './directories/metadata-log-check.ts';
 import { bootstrapRecords, voterAt } from './directories/write-metadata.ts';
 import { unsupportedFeature } from './features.ts';
 import type { Endpoint, ImageListener, MetadataImage } from './image/image.ts';
@@ -168,7 +168,6 @@ export class MetadataNode {
     const listener = new QuorumListener({
       clusterId,
       logger,
-      followedOffset: followedOffset(fs, options.logDirs),
       bootstrap: () => readBootstrap(fs, metadataLogDir),
       onFatal: options.onFatal,
     });
@@ -253,14 +252,6 @@ export class MetadataNode {
   async ready(): Promise<void> {
     await this.#listener.loaded;
     checkFeatures(this.image(), METADATA_DIRECTORY);
-  }
-
-  /**
-   * The last image applied to this node's logs before the restart, or undefined if unknown. It lists the partitions
-   * that should exist on disk. Call this only once, after the node is ready.
-   */
-  takeFollowedImage(): MetadataImage | undefined {
-    return this.#listener.takeFollowedImage();
   }
 
   /** The latest image that was passed to this node's listeners. */

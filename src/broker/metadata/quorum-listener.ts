@@ -5,7 +5,6 @@ import type { LoggedBatch } from '../raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../raft/messages.ts';
 import type { RaftListener } from '../raft/raft-listener.ts';
 import { METADATA_VERSION } from './features.ts';
-import type { MetadataImage } from './image/image.ts';
 import { MetadataLoader } from './metadata-loader.ts';
 import type { QuorumController } from './quorum-controller.ts';
 import type { SnapshotGenerator } from './snapshot-generator.ts';
@@ -13,8 +12,6 @@ import type { SnapshotGenerator } from './snapshot-generator.ts';
 export interface QuorumListenerOptions {
   readonly clusterId: string;
   readonly logger: Logger;
-  /** The last metadata offset applied to this node's logs before the restart; −1 if unknown. */
-  readonly followedOffset: number;
   /** A new cluster's bootstrap records. */
   readonly bootstrap: () => readonly Buffer[];
   /** Called once if the metadata log can no longer be written or replayed after it was loaded. */
@@ -36,7 +33,6 @@ export class QuorumListener implements RaftListener {
   /** Resolves once this node's metadata image includes everything that was committed before the node started. */
   readonly loaded: Promise<void>;
   readonly #options: QuorumListenerOptions;
-  readonly #followed: ImageAt;
   readonly #leaderCallbacks: (() => void)[] = [];
   #parts!: QuorumParts;
   #state: 'loading' | 'publishing' | 'loaded' | 'failed' = 'loading';
@@ -45,9 +41,8 @@ export class QuorumListener implements RaftListener {
 
   constructor(options: QuorumListenerOptions) {
     this.#options = options;
-    const { clusterId, logger, followedOffset } = options;
+    const { clusterId, logger } = options;
     this.loader = new MetadataLoader({ clusterId, logger, onFailure: (failure) => this.fail(failure) });
-    this.#followed = new ImageAt(followedOffset);
     this.loaded = new Promise((resolve, reject) => {
       this.#resolveLoaded = resolve;
       this.#rejectLoaded = reject;
@@ -60,24 +55,17 @@ export class QuorumListener implements RaftListener {
     this.#parts = parts;
   }
 
-  /** See `MetadataNode.takeFollowedImage`. */
-  takeFollowedImage(): MetadataImage | undefined {
-    return this.#followed.take();
-  }
-
   onControllerChange(callback: () => void): void {
     this.#leaderCallbacks.push(callback);
   }
 
   onCommitted(batch: LoggedBatch): void {
     this.#parts.generator.replayed(batch);
-    this.#passFollowed(batch.lastOffset);
     if (this.#state === 'loading') this.loader.replay(batch);
     else this.loader.commit(batch, this.#parts.raft.leaderId);
   }
 
   onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void {
-    this.#passFollowed(id.endOffset - 1);
     this.loader.loadSnapshot(content, id);
     if (this.#state !== 'loading') this.loader.publish();
   }
@@ -129,14 +117,9 @@ export class QuorumListener implements RaftListener {
     return !this.loader.committedImage().features.has(METADATA_VERSION);
   }
 
-  #passFollowed(lastOffset: number): void {
-    this.#followed.pass(lastOffset, () => this.loader.committedImage());
-  }
-
   #beginPublishing(): void {
     if (this.#state !== 'loading') return;
     this.#state = 'publishing';
-    this.#passFollowed(Number.POSITIVE_INFINITY);
     const { raft, generator, controller } = this.#parts;
     this.loader.publishLoaded(raft.leaderId);
     void this.loader.addListener((image) => {
@@ -149,38 +132,5 @@ export class QuorumListener implements RaftListener {
     if (this.#state !== 'publishing') return;
     this.#state = 'loaded';
     this.#resolveLoaded();
-  }
-}
-
-/** Captures the image at a given offset while newer records are replayed. */
-class ImageAt {
-  readonly #offset: number;
-  #isPassed = false;
-  #image: MetadataImage | undefined;
-
-  /** @param offset the offset at which to capture the image, or −1 to capture nothing */
-  constructor(offset: number) {
-    this.#offset = offset;
-  }
-
-  /**
-   * Returns the captured image and drops the reference to it, because it may be large. Returns undefined if replay has
-   * not passed the offset yet, or if the records at that offset were replaced by a newer snapshot.
-   */
-  take(): MetadataImage | undefined {
-    const image = this.#image;
-    this.#image = undefined;
-    return image;
-  }
-
-  /**
-   * Call this before replaying the records up to `lastOffset`. `current` must return the image as it is before those
-   * records are replayed.
-   */
-  pass(lastOffset: number, current: () => MetadataImage): void {
-    if (this.#offset < 0 || this.#isPassed || lastOffset <= this.#offset) return;
-    this.#isPassed = true;
-    const image = current();
-    if (image.offset >= this.#offset) this.#image = image;
   }
 }

@@ -50,7 +50,8 @@ export async function openStorage(
   });
   expiryClock.start();
   running.add('clock checkpoints', () => expiryClock.stop());
-  const logs = await openLogs(ports, metadata, failed, logDirs);
+  let onLogFailure = (): void => {};
+  const logs = await openLogs(ports, metadata, failed, logDirs, () => onLogFailure());
   running.add('logs', () => {
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
@@ -95,7 +96,6 @@ export async function openStorage(
     localBrokerId: config.nodeId,
     brokerEpoch: () => life.epoch,
     image: () => metadata.image(),
-    followedImage: metadata.takeFollowedImage(),
     uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
     alterPartitions: (request) => channel.alterPartitions(request),
     maxLagMs: config.replicaLagTimeMaxMs,
@@ -115,6 +115,10 @@ export async function openStorage(
       if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
     },
   });
+  onLogFailure = () => {
+    replicas.onDirectoryFailure();
+    startChecks();
+  };
   running.add('replicas', () => replicas.stop());
   const onlineDirs = logDirs.watch(logs, replicas);
   const moves = new LogDirMoves({
@@ -148,6 +152,7 @@ function openLogs(
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
+  onLogFailure: () => void,
 ): Promise<LogManager> {
   return LogManager.open({
     fs,
@@ -160,6 +165,7 @@ function openLogs(
     dirs: config.logDirs,
     offlineDirs: new Set(failed.keys()),
     directoryIds: metadata.directoryIds,
+    onLogFailure,
     onDirectoryFailure: (_directory, cause) => logDirs.failed(cause),
     logger: loggers.named('samsa.log'),
     configFor: (topic) => view.logConfig(topic),
@@ -181,15 +187,15 @@ function openLogs(
   });
 }
 
-// Hands over partitions that this broker should not lead, because their disk is nearly full or their log has lost
-// records to corruption. These replicas are reported to the controller as offline (KIP-858), so that another replica
+// Hands over partitions that this broker should not lead, because their disk is nearly full or their log has failed or
+// lost records. These replicas are reported to the controller as offline (KIP-858), so that another replica
 // becomes leader, and are brought back online afterwards. A replica that lost records refetches them from the new
 // leader. A partition with no other in-sync replica stays on this broker, so that it can still be read and deleted.
 
 interface ReplicaHandoverOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
-  readonly logs: Pick<LogManager, 'all' | 'directoryId'>;
+  readonly logs: Pick<LogManager, 'all' | 'directoryId' | 'directories'>;
   /** Records the replicas' directory assignments in the metadata. */
   readonly assign: (assignments: readonly ReplicaAssignment[]) => Promise<unknown>;
   readonly logger: Logger;
@@ -220,13 +226,16 @@ function changedAssignments({
   const { features, topicsById } = image();
   if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return [];
   const assignments: ReplicaAssignment[] = [];
-  for (const { topicId, topicPartition, diskSpace, damagedFrom } of logs.all()) {
+  const online = logs.directories().flatMap(({ id, isOffline }) => (isOffline ? [] : [id]));
+  for (const { topicId, topicPartition, diskSpace, damagedFrom, isOffline } of logs.all()) {
     const { partition } = topicPartition;
     const registration = topicsById.get(topicId)?.partitions.get(partition);
     const assigned = registration?.directories[registration.replicas.indexOf(nodeId)];
     const own = logs.directoryId(topicPartition);
     if (registration === undefined || assigned === undefined || own === undefined) continue;
-    const isUnfit = diskSpace?.isFull === true || (damagedFrom !== undefined && registration.leader === nodeId);
+    const hasFailedAlone = isOffline && online.includes(own);
+    const isUnfit =
+      hasFailedAlone || diskSpace?.isFull === true || (damagedFrom !== undefined && registration.leader === nodeId);
     const isElsewhere = registration.isr.some((replica) => replica !== nodeId);
     const directoryId = isUnfit && isElsewhere ? DirectoryId.LOST : own;
     if (assigned !== directoryId && (isUnfit || assigned === DirectoryId.LOST)) {

@@ -117,6 +117,9 @@ export class Follower {
     log.updateHighWatermark(highWatermark);
     log.incrementLogStartOffset(Math.min(logStartOffset, log.highWatermark));
     if (log.highWatermark !== before || log.logStartOffset !== startedAt) this.#onCommitted(before);
+    // The next fetch reports the new start offset, which may complete a DeleteRecords request. A full disk must not stop
+    // the follower here, and any other failure has taken the log offline.
+    if (log.logStartOffset !== startedAt) await log.saveManifest().catch(() => {});
   }
 
   /**

@@ -27,8 +27,6 @@ export interface ReplicaManagerOptions {
   readonly logger: Logger;
   /** Returns the latest metadata image, which may not have been applied to the replicas yet. */
   readonly image: () => MetadataImage;
-  /** The last image applied to the logs before the restart. Undefined if unknown. */
-  readonly followedImage: MetadataImage | undefined;
   /**
    * Returns the leader epoch of a partition's last unclean election, if one is known. See `MetadataNode.uncleanEpoch`.
    */
@@ -77,8 +75,6 @@ export class ReplicaManager {
    * is kept until the replicas have been created.
    */
   #imageAtStart: MetadataImage | undefined;
-  /** The last image applied before the restart. Kept until the replicas have been created. */
-  #followedImage: MetadataImage | undefined;
   readonly #leaders: LeaderPorts;
   readonly #isrChanges: IsrChanges;
   readonly #logs: LogManager;
@@ -105,7 +101,6 @@ export class ReplicaManager {
     this.#localBrokerId = localBrokerId;
     this.#image = image;
     this.#imageAtStart = image();
-    this.#followedImage = options.followedImage;
     this.#isrChanges = new IsrChanges({ brokerId: localBrokerId, brokerEpoch, clock, logger, alterPartitions });
     const alterIsr: LeaderPorts['alterIsr'] = (change) => this.#isrChanges.alter(change);
     this.#leaders = {
@@ -213,14 +208,9 @@ export class ReplicaManager {
       this.#create(topic, registration),
     );
     if (!this.#hasStarted) this.#logMissing();
-    const lacksCheckpoint = !this.#hasStarted && this.#followedImage === undefined;
     this.#hasStarted = true;
     this.#imageAtStart = undefined;
-    this.#followedImage = undefined;
     if (changed.length + deleted.length > 0) this.#logs.followedMetadata(image.offset);
-    // Without a checkpoint, the next startup infers from the leader epochs that these logs exist. Writing one flushes
-    // their directory entries, so that a power failure cannot make an empty log look lost.
-    if (lacksCheckpoint && topics.length > 0) await this.#logs.checkpointHighWatermarks();
   }
 
   /**
@@ -349,24 +339,14 @@ export class ReplicaManager {
    */
   #hadLog(topic: string, topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
-    const { isr, elr, lastKnownElr, leaderEpoch } = atStart ?? registration;
+    const { isr, elr, lastKnownElr } = atStart ?? registration;
     if ([...isr, ...elr, ...lastKnownElr].some((replica) => replica !== this.#localBrokerId)) return false;
+    if (this.#logs.isListed({ topic, partition: registration.partition }, topicId)) return true;
+    // A directory that is offline or absent cannot be asked, so the log may be there.
+    const directories = this.#logs.directories();
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
-    const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
-    // A log that never reached the disk cannot be restored. It must be recreated, because unclean recovery waits for
-    // every replica's log before it elects one that has the records. Without the ELR feature, however, the last
-    // replica stays in the ISR, and its empty log would be elected without a comparison.
-    const tp = { topic, partition: registration.partition };
-    const wasNeverFlushed = places.length > 0 && places.every(({ path }) => this.#logs.mayHaveLostNewLog(tp, path));
-    if (wasNeverFlushed && registration.replicas.length > 1 && registration.isr.length === 0) return false;
-    if (this.#followedImage !== undefined) {
-      const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
-      return followed?.replicas.includes(this.#localBrokerId) === true;
-    }
-    // A leader epoch above 0 shows that the log must have existed. At epoch 0, the broker may have crashed after the
-    // topic was created but before its logs were.
-    if (leaderEpoch > 0) return true;
-    return places.every(({ wasCleanlyClosed }) => wasCleanlyClosed);
+    if (isAnywhere) return directories.some(({ isOffline }) => isOffline);
+    return !directories.some(({ id, isOffline }) => id === assigned && !isOffline);
   }
 
   #logMissing(): void {

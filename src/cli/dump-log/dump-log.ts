@@ -29,6 +29,9 @@ const NON_DATA_FILES: ReadonlySet<string> = new Set([
   '.samsa-reserve',
   '.samsa-clock',
   '.samsa-journal',
+  '.samsa-logs',
+  '.samsa-manifest',
+  '.samsa-manifest.outdated',
 ]);
 
 /** Resolves to the exit code once all output has been written or standard output has been closed. */

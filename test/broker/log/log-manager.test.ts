@@ -90,6 +90,7 @@ describe('LogManager', () => {
     expect(JSON.parse(await text(fs, '/data/.kafka_cleanshutdown'))).toMatchObject({ version: 0, brokerEpoch: 14 });
     expect(await text(fs, '/data/orders-0/leader-epoch-checkpoint')).toBe('0\n1\n0 2\n');
     expect(await names(fs, '/data/orders-0')).toEqual([
+      '.samsa-manifest',
       '00000000000000000000.index',
       '00000000000000000000.log',
       '00000000000000000000.timeindex',

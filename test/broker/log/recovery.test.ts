@@ -317,11 +317,15 @@ describe('recovery', () => {
 
     it.each([
       ['truncates a partial batch', (bytes: Buffer) => bytes.subarray(0, size + 30), []],
-      ['truncates and saves a batch with a corrupt byte', (bytes: Buffer) => changed(bytes, size + 40), ['5.log.cut']],
+      [
+        'truncates and saves a batch with a corrupt byte',
+        (bytes: Buffer) => changed(bytes, size + 40),
+        ['5.log.damaged'],
+      ],
       [
         'truncates and saves a batch with a corrupt length',
         (bytes: Buffer) => changed(bytes, size + 10),
-        ['5.log.cut'],
+        ['5.log.damaged'],
       ],
     ])('%s at the end of the log', async (_, spoil, kept) => {
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
@@ -389,7 +393,7 @@ describe('the base offset of the last batch, which has no checksum,', () => {
     await fs.writeFile(LAST, bytes);
     const again = await reopen(options);
     expect([again.logEndOffset, again.hasLostRecords]).toEqual([2, true]);
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.cut`)).toEqual(bytes.subarray(position));
+    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.damaged`)).toEqual(bytes.subarray(position));
   });
 
   it.each([

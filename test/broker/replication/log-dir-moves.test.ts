@@ -144,7 +144,10 @@ describe('a move to another log directory', () => {
     await lives.moves.stop();
     expect([lives.log.directory, lives.log.logStartOffset]).toEqual(['/b/orders-0', 3]);
     expect(lives.log.config.retentionMs).toBe(123);
-    expect(String(await lives.fs.readFile('/b/cleaner-offset-checkpoint'))).toContain('\norders 0 0\n');
+    expect(await lives.fs.exists('/b/cleaner-offset-checkpoint')).toBe(false);
+    await lives.logs.close();
+    await lives.begin();
+    expect(lives.log.mayHaveGaps).toBe(true);
     await lives.logs.close();
   });
 

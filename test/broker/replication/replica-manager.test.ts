@@ -43,15 +43,8 @@ function imageWith(
   };
 }
 
-/**
- * Starts broker 1 with two log directories that have no logs, and applies `image` to it.
- * @param followedImage null if it is unknown
- */
-async function start(
-  image: MetadataImage,
-  followedImage: MetadataImage | null = emptyImage('cluster'),
-  fs = new MemoryFileSystem(),
-) {
+/** Starts broker 1 with two log directories, and applies `image` to it. */
+async function start(image: MetadataImage, fs = new MemoryFileSystem()) {
   const clock = new SimulatedClock(NOW);
   const logs = await LogManager.open({
     dirs: [...IDS.keys()],
@@ -60,6 +53,8 @@ async function start(
     clock,
     logger: silentLogger,
     configFor: () => defaultLogConfig,
+    topicId: () => TOPIC_ID,
+    assignedDirectory: () => IDS.get('/a'),
   });
   onTestFinished(() => logs.close());
   const lines: string[] = [];
@@ -70,7 +65,6 @@ async function start(
     clock,
     logger: linesLogger(lines),
     image: () => image,
-    followedImage: followedImage ?? undefined,
     maxLagMs: MAX_LAG_MS,
     throttle: { windows: 11, windowMs: 1000, bytesPerSecond: () => Number.POSITIVE_INFINITY },
     alterPartitions: vi.fn(),
@@ -117,25 +111,27 @@ it('a log directory failure wakes only the requests that are waiting on partitio
 
 it('a partition’s only replica stays offline if its log is missing at startup, and the broker logs recovery instructions', async () => {
   const image = imageWith([1]);
-  const { replicas, lines } = await start(image, image);
+  const { fs, logs } = await start(image);
+  await logs.close();
+  await fs.remove('/a/orders-0');
+  // The first restart must not forget that the log existed.
+  await (await start(image, fs)).logs.close();
+  const { replicas, lines } = await start(image, fs);
   expect(() => replicas.get(ORDERS)).toThrow(expect.objectContaining({ error: 'KAFKA_STORAGE_ERROR' }));
   expect(lines).toEqual([expect.stringContaining('their logs are missing in /a')]);
   expect(lines[0]).toContain(`samsa.log.dirs.lost=${IDS.get('/a')}`);
 });
 
 it('the last in-sync replica recreates a log that was lost before the first checkpoint, so that logs can be compared', async () => {
-  const { replicas } = await start(imageWith([1], 1, RECOVERING), null);
+  const { replicas } = await start(imageWith([1], 1, RECOVERING));
   expect(namesOf(replicas)).toEqual(['orders-0']);
 });
 
-it.each([
-  ['was removed and added again since the last checkpoint', imageWith([1], 1, RECOVERING)],
-  ['is newer than a checkpoint whose metadata image is unknown', null],
-])('the last in-sync replica recreates a lost log that %s', async (_, followedImage) => {
+it('the last in-sync replica recreates a lost log that is newer than the last checkpoint', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/a');
   await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\npayments 0 5\n');
-  const { replicas } = await start(imageWith([1], 1, RECOVERING), followedImage, fs);
+  const { replicas } = await start(imageWith([1], 1, RECOVERING), fs);
   expect(namesOf(replicas)).toEqual(['orders-0']);
 });
 
@@ -143,8 +139,8 @@ it('the last in-sync replica stays offline if its missing log was checkpointed o
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/a');
   await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\norders 0 5\n');
-  const checkpointed = await start(imageWith([1], 1, RECOVERING), null, fs);
-  const absent = await start(imageWith([1], 1, { ...RECOVERING, directories: ['Pqh2ahYVRgq6-zLUo19WSg'] }), null);
+  const checkpointed = await start(imageWith([1], 1, RECOVERING), fs);
+  const absent = await start(imageWith([1], 1, { ...RECOVERING, directories: ['Pqh2ahYVRgq6-zLUo19WSg'] }));
   for (const { replicas, lines } of [checkpointed, absent]) {
     expect(namesOf(replicas)).toEqual([]);
     expect(lines).toEqual([expect.stringContaining('partitions are offline')]);

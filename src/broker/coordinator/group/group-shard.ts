@@ -18,12 +18,14 @@ import {
 import { GroupState, type GroupStateOptions, type GroupWrite, type SavedGroup } from './group-state.ts';
 import { ModernGroup } from './modern/modern-group.ts';
 import { groupTypeOf, type ModernRecord } from './modern/modern-records.ts';
+import { deleteOrphanedOffsets } from './offsets/delete-offsets.ts';
 import type { CommittedOffset } from './offsets/offset-store.ts';
 import { shareSessions } from './share/heartbeat.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { streamsSessions } from './streams/leave.ts';
 import { StreamsGroup } from './streams/streams-group.ts';
 
+const RETRY_MS = 10_000;
 const MODERN_GROUPS = { consumer: ConsumerGroup, share: ShareGroup, streams: StreamsGroup };
 
 /** The record types that carry a new group epoch. */
@@ -78,6 +80,9 @@ export class GroupShard implements Shard<GroupRecord> {
     }
     this.state.newTopicsOffset = this.state.image().offset;
     scheduleExpiry(this.state);
+    if (this.state.offsets.groupIds().size > 0) {
+      this.state.timers.schedule('delete-orphaned-offsets', 0, () => deleteOrphanedOffsets(this.state), RETRY_MS);
+    }
   }
 
   onReverted(): void {

@@ -35,7 +35,7 @@ const MAX_SEQUENCE = 2 ** 31 - 1;
 const MAX_EPOCH = 2 ** 15 - 1;
 
 export class ProducerChecks {
-  readonly verifications = new Verifications();
+  verifications = new Verifications();
   readonly #topicPartition: TopicPartition;
 
   constructor(topicPartition: TopicPartition) {

@@ -84,6 +84,10 @@ export class ProducerState {
     }
   }
 
+  inheritVerifications(other: ProducerState): void {
+    this.#checks.verifications = other.#checks.verifications;
+  }
+
   /**
    * Starts verifying the batch's transaction, or returns the verification that is already in progress. Returns
    * `undefined` if the transaction is already ongoing in this log.

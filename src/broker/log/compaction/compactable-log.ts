@@ -121,13 +121,21 @@ export class CompactableLog {
   }
 
   /** Replaces `old` with `cleaned`. Throws `CompactionAborted` if the old segments are no longer in the log. */
-  replace(cleaned: Segment, old: readonly Segment[], check: () => void): Promise<void> {
-    return this.#alone(async () => {
-      check();
-      if (old.some((segment) => this.#state.segments.get(segment.baseOffset) !== segment)) {
-        throw new CompactionAborted(`segments of ${this.name} were deleted during their compaction`);
+  async replace(cleaned: Segment, old: readonly Segment[], check: () => void): Promise<void> {
+    let aborted: unknown;
+    await this.#alone(async () => {
+      // An error that escaped from the log's queue would fail the log, although nothing has changed yet.
+      try {
+        check();
+        if (old.some((segment) => this.#state.segments.get(segment.baseOffset) !== segment)) {
+          throw new CompactionAborted(`segments of ${this.name} were deleted during their compaction`);
+        }
+      } catch (error) {
+        aborted = error;
+        return;
       }
       await this.#state.replaceSegments(cleaned, old);
     });
+    if (aborted !== undefined) throw aborted;
   }
 }

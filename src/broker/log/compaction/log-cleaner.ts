@@ -171,7 +171,7 @@ export class LogCleaner {
     const config = this.#options.config();
     const startMs = clock.monotonic();
     await this.#whileBusy(log, 'compaction', async () => {
-      // The checkpoint entry tells recovery that gaps are legitimate, so it must exist before the first gap does.
+      // This entry is the only evidence of gaps that survives a hand-over to Apache Kafka and back.
       if (checkpoint.cleanerOffset(log.topicPartition) === undefined)
         await checkpoint.setCleanerOffset(log.topicPartition, range.firstDirtyOffset);
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
@@ -211,6 +211,8 @@ export class LogCleaner {
     for (const cleanable of this.#options.logs()) {
       const { log } = cleanable;
       if (!log.config.cleanupPolicy.has('compact')) continue;
+      // Compaction would remove the empty batch that marks a hole.
+      if (work === 'compaction' && log.damagedFrom !== undefined) continue;
       const failedWith = this.#failed[work].get(log);
       if (failedWith === undefined || conditionsOf(log).some((each, at) => each !== failedWith[at])) yield cleanable;
     }

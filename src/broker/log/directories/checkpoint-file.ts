@@ -47,6 +47,12 @@ export function parseOffsets(text: string, path: string): OffsetEntry[] {
   return hasChecksum ? entries.slice(0, -1) : entries;
 }
 
+/** Whether Apache Kafka wrote this offset checkpoint, which then has entries but no checksum. */
+export function isKafkasCheckpoint(text: string): boolean {
+  const entries = text.trimEnd().split('\n').slice(2);
+  return entries.length > 0 && entries.every((line) => /^[\w.-]+ \d+ -?\d+\r?$/.test(line));
+}
+
 function checksumOf(lines: readonly string[]): number {
   return crc32c(Buffer.from(lines.join('\n')));
 }

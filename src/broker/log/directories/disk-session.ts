@@ -46,6 +46,11 @@ export async function forgetEpoch(fs: FileSystem, directory: string): Promise<vo
   if (!(await writeSession(fs, directory))) await fs.remove(`${directory}/${DISK_SESSION}`);
 }
 
+/** Call this after a disk failure. Linux discards writes that it failed to flush, even without a reboot. */
+export function endSession(fs: FileSystem, directory: string): Promise<void> {
+  return fs.remove(`${directory}/${DISK_SESSION}`);
+}
+
 /**
  * Writes the session file for the current OS boot and disk mount. Call this only after all logs in the directory have
  * been recovered. Otherwise, if startup were interrupted, the next startup would mistake writes lost in a power failure

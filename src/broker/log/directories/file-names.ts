@@ -12,8 +12,8 @@ export type SegmentSuffix = '.log' | '.index' | '.timeindex' | '.txnindex' | '.s
 export type TransientSuffix = '.cleaned' | '.swap' | '.deleted';
 
 /**
- * Appended to the name of a `.log` file that preserves records for the operator: `.damaged` for corrupt bytes removed
- * from the log, `.cut` for records that followed lost writes, `.lost` for truncated records that may have been
+ * Appended to the name of a `.log` file that preserves records for the operator: `.damaged` for the remains of a hole
+ * in the log, `.cut` for records that followed lost writes, `.lost` for truncated records that may have been
  * committed, `.truncated` for other truncated records. A number is added if the name is taken. Apache Kafka ignores
  * these files.
  */
@@ -22,6 +22,9 @@ export type KeptSuffix = (typeof KEPT_SUFFIXES)[number];
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
+export const MANIFEST = '.samsa-manifest';
+export const OUTDATED_MANIFEST = `${MANIFEST}.outdated`;
+export const LOG_INVENTORY = '.samsa-logs';
 
 const OFFSET_DIGITS = 20;
 /** The maximum length of a directory name. */

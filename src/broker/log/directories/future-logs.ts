@@ -99,13 +99,10 @@ export class FutureLogs {
     await opener.checkVacant(topicPartition, current.log.topicId, home);
     const directory = `${home.path}/${futureDirectoryName(topicPartition, uniqueId())}`;
     const location = { topicPartition, topicId: current.log.topicId, home, directory };
-    await directories.orOffline(home, async () => {
-      await opener.make(location);
-      // Recovery will accept gaps in the copy, so open it as a compacted log, which flushes before it rolls.
-      if (current.home.cleanerOffset(topicPartition) !== undefined) await home.setCleanerOffset(topicPartition, 0);
-    });
+    await directories.orOffline(home, () => opener.make(location));
     checkOnline(home);
     const held = { log: await opener.open(location, true), home };
+    if (current.log.mayHaveGaps) held.log.allowGaps();
     home.logCount++;
     if (find(topicPartition) !== current) {
       await this.#discard(held);
@@ -147,11 +144,12 @@ export class FutureLogs {
       return;
     }
     this.#held.set(name, held);
+    if (current?.log.mayHaveGaps === true) held.log.allowGaps();
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
     } else if (isAssigned && contains(held.log, current.log)) {
       const replace = async (): Promise<Log> => {
-        copyState(current.log, held.log);
+        await complete(current.log, held.log);
         await this.#putInPlace(current, held);
         return held.log;
       };
@@ -184,9 +182,7 @@ export class FutureLogs {
     await current.log.handOver(async () => {
       await catchUp();
       const { log, home } = held;
-      copyState(current.log, log);
-      await log.inheritDamage(current.log);
-      await log.flush();
+      await complete(current.log, log);
       try {
         if (home.id !== undefined) await assign(home.id);
         await this.#putInPlace(current, held);
@@ -197,6 +193,7 @@ export class FutureLogs {
       // Copy the current log's state to the future log again. Config changes and DeleteRecords requests bypass the
       // log's queue, so they may have changed that state during the swap.
       copyState(current.log, log);
+      log.inheritVerifications(current.log);
       onSwapped(log);
       return log;
     });
@@ -224,10 +221,6 @@ export class FutureLogs {
     const { topicPartition } = log;
     const name = partitionName(topicPartition);
     await directories.orOffline(home, async () => {
-      // Recompact the whole future log: it may have records that compaction has since removed from the current log.
-      const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;
-      if (wasCompacted) await home.setCleanerOffset(topicPartition, log.logStartOffset);
-      if (log.logStartOffset > 0) await home.setLogStart(topicPartition, log.logStartOffset);
       await log.rename(pathOf(topicPartition, home));
       await fs.syncDirectory(home.path);
     });
@@ -250,7 +243,16 @@ export class FutureLogs {
   }
 }
 
+/** Makes a copy that has all records durable, along with everything else that must survive its source. */
+async function complete(from: Log, to: Log): Promise<void> {
+  copyState(from, to);
+  await to.inheritHoles(from);
+  await to.flush();
+  await to.saveManifest();
+}
+
 function copyState(from: Log, to: Log): void {
+  if (from.mayHaveGaps) to.allowGaps();
   to.updateConfig(from.config);
   to.updateHighWatermark(from.highWatermark);
   to.incrementLogStartOffset(from.logStartOffset);

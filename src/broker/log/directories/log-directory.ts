@@ -3,10 +3,11 @@ import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
-import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
+import { formatOffsets, isKafkasCheckpoint, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH } from './clean-shutdown.ts';
-import { epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
-import { offsetOfKept, parseDirectoryName } from './file-names.ts';
+import { endSession, epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
+import { LOG_INVENTORY, offsetOfKept, parseDirectoryName } from './file-names.ts';
+import { LogInventory } from './log-inventory.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint';
@@ -19,6 +20,7 @@ const REPLACED: ReadonlySet<string | undefined> = new Set([
   ...CHECKPOINTS,
   CLEAN_SHUTDOWN,
   JOURNAL_FILE,
+  LOG_INVENTORY,
   'meta.properties',
 ]);
 /** A log directory that a broker has used contains at least one of these files. */
@@ -44,15 +46,15 @@ interface Edit {
 export class LogDirectory {
   readonly path: string;
   readonly id: string | undefined;
+  readonly inventory: LogInventory;
   readonly #fs: FileSystem;
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
   #wasCleanlyClosed = false;
-  /** The names of the partitions that the high watermark checkpoint listed at startup. */
-  #checkpointedAtStart: ReadonlySet<string> = new Set();
+  #wasUsedByKafka = false;
   #keptWrites = false;
   #epochBeforeKill = NO_BROKER_EPOCH;
-  #hasRecordedEpoch = false;
+  #isOpen = false;
   /** The contents of each checkpoint, including in-flight writes, keyed by partition directory name. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
   /**
@@ -71,12 +73,15 @@ export class LogDirectory {
   /** The paths of the `.lost` files that journal replay has saved for logs that no longer exist. */
   readonly lostFiles = new Set<string>();
   isOffline = false;
+  /** Whether a log has failed for a reason other than its disk. The next startup must then recover the logs. */
+  hasFailedLog = false;
   logCount = 0;
 
   /** @param id the `directory.id` from `meta.properties` */
   constructor(path: string, id: string | undefined, fs: FileSystem, logger: Logger) {
     this.path = path;
     this.id = id;
+    this.inventory = new LogInventory(fs, path);
     this.#fs = fs;
     this.#logger = logger;
   }
@@ -85,13 +90,29 @@ export class LogDirectory {
     return this.#wasCleanlyClosed;
   }
 
+  /** Whether Apache Kafka has used the directory since Samsa last did. It does not update Samsa's own files. */
+  get wasUsedByKafka(): boolean {
+    return this.#wasUsedByKafka;
+  }
+
   /**
-   * Whether the directory may have lost power before the log's first high watermark checkpoint. Until that checkpoint
-   * flushes the directory, a power failure can remove the whole log.
+   * Loads the inventory. If the directory has none that is up to date, it is imported from the high watermark
+   * checkpoint, which also lists every log.
    */
-  mayHaveLostNewLog(tp: TopicPartition): boolean {
-    if (this.isOffline || this.#wasCleanlyClosed || this.#keptWrites) return false;
-    return !this.#checkpointedAtStart.has(partitionName(tp));
+  loadInventory(topicIdOf: (topic: string) => string | undefined): void {
+    if (!this.#wasUsedByKafka && this.inventory.load()) return;
+    for (const [name, { topic }] of this.#checkpoints.get(HIGH_WATERMARKS)!) {
+      const topicId = topic === METADATA_TOPIC ? undefined : topicIdOf(topic);
+      if (topicId !== undefined) this.inventory.add(name, topicId);
+    }
+  }
+
+  /** Makes the next startup trust Samsa's own files again. Call this once the logs have discarded their manifests. */
+  async takeOverFromKafka(): Promise<void> {
+    if (!this.#wasUsedByKafka) return;
+    await this.inventory.save();
+    await this.#edit(HIGH_WATERMARKS, []);
+    this.#wasUsedByKafka = false;
   }
 
   /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
@@ -106,18 +127,17 @@ export class LogDirectory {
 
   /** Stores the broker epoch on disk, so that the next startup can report it as `epochBeforeKill`. */
   async recordEpoch(brokerEpoch: number): Promise<void> {
-    this.#hasRecordedEpoch = true;
     await recordEpoch(this.#fs, this.path, brokerEpoch);
-    if (this.isOffline) await this.forgetEpoch();
+    if (this.isOffline) await this.endSession();
   }
 
   /**
-   * Removes the epoch stored by `recordEpoch`. Call this after a disk failure: Linux discards writes that it failed to
-   * flush, so the logs may no longer be complete. Never rejects.
+   * Removes the session file. Call this after a disk failure: Linux discards writes that it failed to flush, so the
+   * logs may no longer be complete. Never rejects.
    */
-  async forgetEpoch(): Promise<void> {
-    if (!this.#hasRecordedEpoch) return;
-    await forgetEpoch(this.#fs, this.path).catch((err: unknown) =>
+  async endSession(): Promise<void> {
+    if (!this.#isOpen) return;
+    await endSession(this.#fs, this.path).catch((err: unknown) =>
       this.#logger.warn(
         { err, directory: this.path },
         'cannot record the disk failure; remount the disk before you restart the broker',
@@ -155,20 +175,12 @@ export class LogDirectory {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
 
-  /**
-   * Checkpoints a log start offset immediately, for a log that was moved from another directory or truncated below its
-   * start offset.
-   */
-  setLogStart(tp: TopicPartition, offset: number): Promise<void> {
-    return this.#setOffset(LOG_STARTS, tp, offset);
-  }
-
   #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
     return this.#edit(checkpoint, [[partitionName({ topic, partition }), { topic, partition, offset }]]);
   }
 
   /**
-   * Removes deleted logs from the checkpoints. Otherwise, after a crash, new logs with the same names would inherit the
+   * Removes deleted logs from the inventory and the checkpoints. Otherwise, after a crash, new logs with the same names would inherit the
    * old log start offsets or recovery points.
    */
   async forget(partitions: readonly TopicPartition[]): Promise<void> {
@@ -186,7 +198,8 @@ export class LogDirectory {
             known.map((name) => [name, undefined]),
           );
     });
-    await Promise.all(edits);
+    const wasListed = names.map((name) => this.inventory.delete(name)).includes(true);
+    await Promise.all([...edits, wasListed ? this.inventory.save() : undefined]);
   }
 
   /**
@@ -196,14 +209,15 @@ export class LogDirectory {
   async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
     await this.#fs.makeDirectory(this.path);
     const entries = this.#fs.startup.list(this.path);
+    this.#isOpen = true;
     this.#keptWrites = isSameSession(this.#fs, this.path);
     this.#epochBeforeKill = epochOfSession(this.#fs, this.path);
     // Remove the recorded epoch before recovery, which may truncate a log. Otherwise, if this startup were interrupted,
     // the next one would wrongly assume that the logs are still complete.
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
-    this.#checkpointedAtStart = new Set(this.#checkpoints.get(HIGH_WATERMARKS)!.keys());
-    if (this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`) !== null) {
+    const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
+    if (marker !== null) {
       this.#wasCleanlyClosed = true;
       await this.#fs.remove(`${this.path}/${CLEAN_SHUTDOWN}`);
       await this.#fs.syncDirectory(this.path);
@@ -278,7 +292,7 @@ export class LogDirectory {
    */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
-    if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
+    if (this.logStart(tp) > offset) await this.#setOffset(LOG_STARTS, tp, offset);
   }
 
   /** Writes the clean shutdown marker, so that the next startup skips recovery. */
@@ -333,7 +347,10 @@ export class LogDirectory {
     const bytes = this.#fs.startup.readFile(path);
     if (bytes === null) return new Map();
     try {
-      return byName(parseOffsets(bytes.toString(), path));
+      const text = bytes.toString();
+      const offsets = byName(parseOffsets(text, path));
+      if (checkpoint === HIGH_WATERMARKS) this.#wasUsedByKafka = isKafkasCheckpoint(text);
+      return offsets;
     } catch (error) {
       this.#logger.warn({ err: error }, 'a checkpoint is unreadable; resetting its offsets to 0');
       return new Map();

@@ -13,7 +13,7 @@ import { replayJournal } from '../journal/replay.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
-import { formatPartitionMetadata, PARTITION_METADATA } from './file-names.ts';
+import { formatPartitionMetadata, PARTITION_METADATA, parseDirectoryName } from './file-names.ts';
 import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
@@ -58,13 +58,30 @@ export class LogDiscovery {
     await directories.forEachOnline(async (home) => {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
-    await directories.forEachOnline((home) => recordSession(fs, home.path));
+    await directories.forEachOnline(async (home) => {
+      this.#pruneInventory(home);
+      await home.takeOverFromKafka();
+      await recordSession(fs, home.path);
+    });
+  }
+
+  /** Stops listing the logs that are absent for a good reason: they were deleted, reassigned or moved. */
+  #pruneInventory(home: LogDirectory): void {
+    const { logs, assignedDirectory } = this.#options;
+    for (const [name, topicId] of home.inventory.entries) {
+      const held = logs.get(name);
+      if (held?.home === home) continue;
+      const parsed = parseDirectoryName(name);
+      const isAssigned = parsed?.kind === 'log' && assignedDirectory?.(topicId, parsed.topicPartition) !== undefined;
+      if (held !== undefined || !isAssigned) home.inventory.delete(name);
+    }
   }
 
   async #loadHome(home: LogDirectory): Promise<void> {
-    const { tasks, fs, logger, parallelism } = this.#options;
+    const { tasks, fs, logger, parallelism, topicId } = this.#options;
     await replayJournal({ directory: home.path, fs, logger });
     const { logs, leftovers } = await home.open();
+    home.loadInventory((topic) => topicId?.(topic));
     for (const directory of leftovers)
       tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, logger));
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
@@ -163,9 +180,17 @@ export class LogDiscovery {
    * copy of a directory.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
-    const { remover, assignedDirectory } = this.#options;
+    const { assignedDirectory } = this.#options;
     const { topicPartition, topicId } = found.log;
     const assigned = assignedDirectory?.(topicId, topicPartition);
+    // A failed creation or an interrupted removal leaves a directory without records, and often without a topic ID.
+    const [leftover] = [found, loaded]
+      .filter(({ log }) => log.sizeInBytes === 0 && log.logEndOffset === 0)
+      .sort((a, b) => Number(b.log.topicId === ZERO_UUID) - Number(a.log.topicId === ZERO_UUID));
+    const isAssigned = ({ home }: HeldLog): boolean => assigned !== undefined && assigned === home.id;
+    if (leftover !== undefined && (leftover.log.topicId === ZERO_UUID || ![found, loaded].some(isAssigned))) {
+      return this.#keepOnly(leftover === found ? loaded : found, leftover);
+    }
     const isOneTopic = loaded.log.topicId === topicId && assigned !== undefined;
     if (!isOneTopic || (assigned !== loaded.home.id && assigned !== found.home.id)) {
       await found.log.abandon();
@@ -182,15 +207,24 @@ export class LogDiscovery {
       !holdsAllOf(named.log, other.log) &&
       holdsAllOf(other.log, named.log);
     const [right, spare] = isBehind ? [other, named] : [named, other];
-    if (holdsAllOf(right.log, spare.log)) {
-      await remover.remove(spare);
-      await spare.home.forget([topicPartition]);
-    } else
-      await this.#setAside(
-        spare,
-        `${right.log.directory} is being served, and a duplicate log of the partition differs from it`,
-      );
+    if (holdsAllOf(right.log, spare.log)) return this.#keepOnly(right, spare);
+    await this.#setAside(
+      spare,
+      `${right.log.directory} is being served, and a duplicate log of the partition differs from it`,
+    );
     return right;
+  }
+
+  /** Removes a duplicate log, once the log that replaces it is durable. */
+  async #keepOnly(kept: HeldLog, spare: HeldLog): Promise<HeldLog> {
+    // A failed flush takes the directory offline. Both logs then stay on disk for the next startup to compare.
+    await kept.log.flush().catch(() => {});
+    if (kept.log.isOffline) await spare.log.abandon();
+    else {
+      await this.#options.remover.remove(spare);
+      await spare.home.forget([spare.log.topicPartition]);
+    }
+    return kept;
   }
 
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {

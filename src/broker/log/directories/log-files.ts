@@ -6,14 +6,27 @@
 import { codeOf } from '../../../common/platform/failure.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { KEPT_SUFFIXES, LEADER_EPOCH_CHECKPOINT, offsetOfKept, PARTITION_METADATA } from './file-names.ts';
+import {
+  KEPT_SUFFIXES,
+  LEADER_EPOCH_CHECKPOINT,
+  MANIFEST,
+  OUTDATED_MANIFEST,
+  offsetOfKept,
+  PARTITION_METADATA,
+} from './file-names.ts';
 
 const SEGMENT_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.(cleaned|swap|deleted))*$/;
 /**
  * The files in which a log stores its state. `quorum-state` is included because it is stored in the metadata log's
  * directory.
  */
-const STATE_FILES: ReadonlySet<string> = new Set([LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, 'quorum-state']);
+const STATE_FILES: ReadonlySet<string> = new Set([
+  LEADER_EPOCH_CHECKPOINT,
+  PARTITION_METADATA,
+  MANIFEST,
+  OUTDATED_MANIFEST,
+  'quorum-state',
+]);
 
 /**
  * Whether the name is that of a segment, an index or a producer snapshot. The temporary names used while such a file is

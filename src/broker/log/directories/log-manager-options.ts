@@ -55,6 +55,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly maxOpenFiles?: number;
   /** Returns the `log.cleaner.*` settings, which default to Kafka's values. Pass `null` to disable compaction. */
   readonly cleaner?: (() => CleanerConfig) | null;
+  /** Called when a single log fails for a reason other than its disk. */
+  readonly onLogFailure?: () => void;
   /** Called when a log directory's disk fails. Its logs then reject all operations. */
   readonly onDirectoryFailure?: (directory: string, error: KafkaError) => void;
 }

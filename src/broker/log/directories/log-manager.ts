@@ -92,7 +92,7 @@ export class LogManager {
       onFailure: (home, error) => {
         for (const log of this.#logsIn(home)) log.takeOffline();
         this.#opener.journalOf(home).fail(error);
-        void home.forgetEpoch();
+        void home.endSession();
         options.onDirectoryFailure?.(home.path, error);
       },
     });
@@ -188,9 +188,9 @@ export class LogManager {
     }));
   }
 
-  /** Whether a power failure can explain why a log is missing from the log directory at `path`. */
-  mayHaveLostNewLog(tp: TopicPartition, path: string): boolean {
-    return this.#directories.all.some((home) => home.path === path && home.mayHaveLostNewLog(tp));
+  /** Whether any log directory lists the log in its inventory, whether or not the log is still there. */
+  isListed(tp: TopicPartition, topicId: string): boolean {
+    return this.#directories.all.some(({ inventory }) => inventory.has(partitionName(tp), topicId));
   }
 
   /**
@@ -340,28 +340,29 @@ export class LogManager {
   }
 
   /**
-   * Records that every partition assigned to this broker as of this metadata offset has a log. Deletions may still be
-   * pending.
+   * Sets the metadata offset that the next high watermark checkpoint stores.
    */
   followedMetadata(offset: number): void {
     this.#metadataOffset = offset;
   }
 
   /**
-   * Checkpoints the high watermarks in all directories. The current metadata offset is stored with them, so that a
+   * Saves the inventories and the high watermarks. The current metadata offset is stored with them, so that a
    * later startup can detect that the metadata log is older than the partition logs.
    */
   async checkpointHighWatermarks(): Promise<void> {
-    await this.#directories.forEachOnline((home) =>
-      home.writeHighWatermarks(() => {
+    await this.#directories.forEachOnline(async (home) => {
+      for (const [name, held] of this.#logs) if (held.home === home) home.inventory.add(name, held.log.topicId);
+      await home.inventory.save();
+      await home.writeHighWatermarks(() => {
         const offset = this.#metadataOffset ?? home.highWatermark(METADATA_PARTITION);
         const metadata = offset === undefined ? [] : [{ ...METADATA_PARTITION, offset }];
         return [
           ...metadata,
           ...this.#logsIn(home).map((log) => ({ ...log.topicPartition, offset: log.highWatermark })),
         ];
-      }),
-    );
+      });
+    });
   }
 
   /** Applies retention to logs that are not compacted. Returns the number of deleted segments. */
@@ -398,8 +399,10 @@ export class LogManager {
     await this.#directories.forEachOnline((home) => this.#opener.journalOf(home).remove());
     await this.checkpointOffsets();
     await this.checkpointHighWatermarks();
-    await this.#directories.forEachOnline((home) => home.markCleanlyClosed(brokerEpoch));
-    for (const home of this.#directories.all) if (home.isOffline) await home.forgetEpoch();
+    await this.#directories.forEachOnline(async (home) => {
+      if (!home.hasFailedLog) await home.markCleanlyClosed(brokerEpoch);
+    });
+    for (const home of this.#directories.all) if (home.isOffline) await home.endSession();
   }
 
   async #load(): Promise<void> {
@@ -439,6 +442,7 @@ export class LogManager {
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
     tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', async () => {
       for (const log of this.all()) if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire();
+      for (const log of this.all()) if (!log.holes.isEmpty && !log.isClosed) await log.holes.forgetAccepted();
       await this.#directories.forEachOnline((home) => home.forgetDeletedFiles());
     });
     tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());

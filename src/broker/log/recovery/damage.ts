@@ -93,7 +93,10 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
   await segment.readInto(bytes, position);
-  if (new BatchView(bytes).sizeInBytes <= left) return false;
+  const { sizeInBytes } = new BatchView(bytes);
+  // In a preallocated file, an interrupted write leaves a batch that ends in the zeros of the unused space.
+  const isUnused = (byte: number): boolean => byte === 0;
+  if (sizeInBytes <= left) return sizeInBytes < left && bytes.subarray(Math.max(sizeInBytes - 16, 0)).every(isUnused);
   bytes.writeInt32BE(left - LOG_OVERHEAD_BYTES, LENGTH);
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
 }
@@ -107,6 +110,8 @@ export async function takeOut(segment: Segment, storage: LogStorage, parts: read
   for (const { position, end, offset } of parts) {
     kept.push(await keepBytes(segment, storage, { position, end, offset, suffix: '.damaged' }));
   }
+  // The files that record the holes must be durable before the log hides them.
+  await fs.syncDirectory(storage.directory);
   const path = segment.path('.log');
   const repaired = `${path}.tmp`;
   await fs.remove(repaired);
@@ -177,7 +182,16 @@ export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: st
   await fs.syncDirectory(toDirectory);
 }
 
-function emptyBatch({ offset, nextOffset, leaderEpoch }: DamagedPart): Buffer[] {
+/** Records a hole of which no bytes remain, with an empty `.damaged` file. Returns the file's path. */
+export async function recordHole({ fs, directory }: LogStorage, offset: number): Promise<string> {
+  const path = `${directory}/${segmentFileName(offset, '.log')}.damaged`;
+  if (!(await fs.exists(path))) await fs.writeFile(path, '');
+  await fs.syncDirectory(directory);
+  return path;
+}
+
+/** Returns the batch that covers lost offsets, if there are any. */
+export function emptyBatch({ offset, nextOffset, leaderEpoch }: Omit<DamagedPart, 'position' | 'end'>): Buffer[] {
   if (nextOffset === offset) return [];
   const lastOffsetDelta = nextOffset - offset - 1;
   return [buildBatch([], { baseOffset: offset, lastOffsetDelta, partitionLeaderEpoch: leaderEpoch })];

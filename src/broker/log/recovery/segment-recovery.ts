@@ -26,6 +26,8 @@ export interface SegmentRecoveryOptions {
   readonly limit: number | undefined;
   /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
   readonly gapsBelow: number;
+  /** The recovery point. The batches above it may exist only in the page cache. */
+  readonly flushedOffset: number;
   /**
    * Tries to repair the segment at the given position, and returns whether valid batches can now be read from there.
    */
@@ -97,9 +99,13 @@ export class SegmentRecovery {
     const path = this.#segment.path('.log');
     try {
       for await (const located of this.#segment.scan(this.#end.position)) {
-        for (const [index, each] of located.entries()) {
-          const isAhead = each.batch.baseOffset > this.#end.offset;
-          this.#take(each, isAhead ? (located[index + 1]?.batch ?? (await this.#batchAfter(each))) : undefined);
+        try {
+          for (const [index, each] of located.entries()) {
+            const isAhead = each.batch.baseOffset > this.#end.offset;
+            this.#take(each, isAhead ? (located[index + 1]?.batch ?? (await this.#batchAfter(each))) : undefined);
+          }
+        } finally {
+          await this.#rewriteUnflushed(located);
         }
         if (clock.now() > this.#nextProgressLogMs) {
           this.#nextProgressLogMs = clock.now() + PROGRESS_EVERY_MS;
@@ -113,6 +119,17 @@ export class SegmentRecovery {
       if (!(error instanceof KafkaError)) throw error;
       logger.warn({ segment: path, position: this.#end.position, err: error }, 'found an invalid batch');
     }
+  }
+
+  /**
+   * Writes the validated batches of a chunk again if they are above the recovery point. After a failed flush, Linux
+   * keeps them readable but marks their pages as clean, so another flush would succeed without writing them.
+   */
+  async #rewriteUnflushed(located: readonly LocatedBatch[]): Promise<void> {
+    const first = located.find(({ batch }) => batch.nextOffset > this.#options.flushedOffset);
+    if (first === undefined || first.position >= this.#end.position) return;
+    const { buffer, start } = first.batch;
+    await this.#segment.write([buffer.subarray(start, start + this.#end.position - first.position)], first.position);
   }
 
   /**

@@ -347,6 +347,18 @@ export class Segment {
     return nextOffset;
   }
 
+  /** The offset after the last batch that a truncation to `offset` keeps; the base offset if it keeps none. */
+  async endBefore(offset: number): Promise<number> {
+    let end = this.baseOffset;
+    for await (const located of this.scan(await this.startFor(offset - 1))) {
+      for (const { batch } of located) {
+        if (batch.lastOffset >= offset) return end;
+        end = batch.nextOffset;
+      }
+    }
+    return end;
+  }
+
   /** See `SegmentIndex.use`. */
   withIndexes<T>(use: (indexes: SegmentIndexes) => T): Promise<T> {
     return this.#index.use(use);

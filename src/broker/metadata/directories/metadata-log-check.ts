@@ -69,14 +69,6 @@ function unlessItFails(read: () => number): number {
   }
 }
 
-/**
- * Returns the offset of the last metadata record that was applied to the partition logs before this restart, or −1 if
- * it is unknown.
- */
-export function followedOffset(fs: FileSystem, logDirs: readonly string[]): number {
-  return Math.max(...logDirs.map((logDir) => unlessItFails(() => metadataOffsetIn(fs, logDir))));
-}
-
 export function committedOffset(fs: FileSystem, logDirs: readonly string[]): number {
   return Math.max(...logDirs.map((logDir) => committedOffsetIn(fs, logDir)));
 }

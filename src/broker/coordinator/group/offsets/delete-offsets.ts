@@ -37,12 +37,26 @@ export function deleteOffsetsOfTopics(state: GroupState, changes: readonly Chang
   const idByName = new Map<string, string>();
   for (const { before, after } of changes) if (before !== null && after === null) idByName.set(before.name, before.id);
   if (idByName.size === 0) return { records: [], response: undefined };
+  return deleteOffsetsWhere(state, (topic, topicId) => {
+    const deletedId = idByName.get(topic);
+    return deletedId !== undefined && (topicId === ZERO_UUID || topicId === deletedId);
+  });
+}
+
+/** Removes the offsets that an earlier coordinator left behind, because it stopped just after their topic was deleted. */
+export function deleteOrphanedOffsets(state: GroupState): GroupWrite<void> {
+  const { topicsById } = state.image();
+  return deleteOffsetsWhere(state, (_, topicId) => topicId !== ZERO_UUID && !topicsById.has(topicId));
+}
+
+function deleteOffsetsWhere(
+  state: GroupState,
+  isDeleted: (topic: string, topicId: string) => boolean,
+): GroupWrite<void> {
   const records: GroupRecord[] = [];
   for (const groupId of state.offsets.groupIds()) {
     for (const [topic, partition, { topicId }] of state.offsets.partitionsOf(groupId)) {
-      const deletedId = idByName.get(topic);
-      if (deletedId === undefined || (topicId !== ZERO_UUID && topicId !== deletedId)) continue;
-      records.push(offsetTombstone(groupId, topic, partition));
+      if (isDeleted(topic, topicId)) records.push(offsetTombstone(groupId, topic, partition));
     }
   }
   state.counts.deletedOffsets += records.length;

@@ -25,8 +25,7 @@ export function fetchOffsets(
   const offsets = partitions === null ? allOffsets(state, groupId, at) : someOffsets(state, groupId, partitions, at);
   if (check === null) return offsets;
   // Look up the topic IDs by name, because OffsetFetch requests before version 10 do not include them.
-  const { topicsByName } = state.image();
-  for (const { topic, partition } of offsets) check(topic, topicsByName.get(topic)?.id ?? ZERO_UUID, partition);
+  for (const { topic, partition } of offsets) check(topic, currentIdOf(state, topic), partition);
   return offsets;
 }
 
@@ -38,7 +37,8 @@ function someOffsets(
 ): FetchedOffset[] {
   return partitions.map(({ topic, topicId, partition }) => {
     const found = state.offsets.get(groupId, topic, partition, at);
-    const isOfThisTopic = found === undefined || isSameTopic(found.topicId, topicId);
+    const wantedId = topicId === ZERO_UUID ? currentIdOf(state, topic) : topicId;
+    const isOfThisTopic = found === undefined || isSameTopic(found.topicId, wantedId);
     return fetched(state, groupId, topic, partition, isOfThisTopic ? found : undefined, at);
   });
 }
@@ -51,10 +51,17 @@ function isSameTopic(committedId: string, requestedId: string): boolean {
   return committedId === ZERO_UUID || requestedId === ZERO_UUID || committedId === requestedId;
 }
 
+function currentIdOf(state: GroupState, topic: string): string {
+  return state.image().topicsByName.get(topic)?.id ?? ZERO_UUID;
+}
+
 function allOffsets(state: GroupState, groupId: string, at: Offset): FetchedOffset[] {
   const all: FetchedOffset[] = [];
   for (const [topic, offsets] of state.offsets.ofGroup(groupId, at)) {
-    for (const [partition, found] of offsets) all.push(fetched(state, groupId, topic, partition, found, at));
+    for (const [partition, found] of offsets) {
+      if (!isSameTopic(found.topicId, currentIdOf(state, topic))) continue;
+      all.push(fetched(state, groupId, topic, partition, found, at));
+    }
   }
   return all;
 }

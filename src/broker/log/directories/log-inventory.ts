@@ -1,0 +1,61 @@
+/**
+ * The `.samsa-logs` file lists the logs that a log directory holds, by topic ID (ADR 0120). Writing it flushes the log
+ * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost.
+ */
+import { Mutex } from '../../../common/async/mutex.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { formatChecked, parseChecked } from './checked-json.ts';
+import { LOG_INVENTORY } from './file-names.ts';
+
+/** A log's directory name, such as `orders-0`, and its topic ID. */
+type Entry = readonly [name: string, topicId: string];
+
+export class LogInventory {
+  readonly #fs: FileSystem;
+  readonly #path: string;
+  readonly #writes = new Mutex();
+  #topicIds = new Map<string, string>();
+  #isDirty = true;
+
+  constructor(fs: FileSystem, logDir: string) {
+    this.#fs = fs;
+    this.#path = `${logDir}/${LOG_INVENTORY}`;
+  }
+
+  /** Reads the file. Returns false if it is missing or corrupt. */
+  load(): boolean {
+    const found = parseChecked<{ logs: Entry[] }>(String(this.#fs.startup.readFile(this.#path) ?? ''));
+    this.#topicIds = new Map(found?.logs);
+    this.#isDirty = found === undefined;
+    return found !== undefined;
+  }
+
+  get entries(): Entry[] {
+    return [...this.#topicIds];
+  }
+
+  has(name: string, topicId: string): boolean {
+    return this.#topicIds.get(name) === topicId;
+  }
+
+  /** Lists a log, once `save` is called. */
+  add(name: string, topicId: string): void {
+    this.#isDirty ||= !this.has(name, topicId);
+    this.#topicIds.set(name, topicId);
+  }
+
+  /** Stops listing a log, once `save` is called. Returns whether it was listed. */
+  delete(name: string): boolean {
+    const wasListed = this.#topicIds.delete(name);
+    this.#isDirty ||= wasListed;
+    return wasListed;
+  }
+
+  save(): Promise<void> {
+    return this.#writes.run(async () => {
+      if (!this.#isDirty) return;
+      this.#isDirty = false;
+      await this.#fs.replaceFile(this.#path, formatChecked({ logs: this.entries }));
+    });
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * The ranges of offsets that a log has lost to disk damage (ADR 0120). Each hole is recorded by a `.log.damaged` file,
+ * which is named after its first offset and holds any bytes that could be salvaged. An empty batch covers the hole in
+ * the log. Consumers get an error there, until the replica has refetched the records or the operator deletes the file.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
+import { offsetOfKept } from '../directories/file-names.ts';
+import type { Segment } from '../segments/segment.ts';
+import type { LogStorage } from '../segments/segment-files.ts';
+import { copyDamaged } from './damage.ts';
+
+export interface Hole {
+  /** The name of the `.log.damaged` file. */
+  readonly file: string;
+  readonly from: number;
+  /** Exclusive. It equals `from` if the end of the log was lost, because those offsets are used again. */
+  readonly to: number;
+}
+
+export class Holes {
+  readonly #storage: LogStorage;
+  /** Sorted by offset. */
+  #all: readonly Hole[];
+
+  /** @param names the files in the log's directory */
+  static async load(
+    storage: LogStorage,
+    names: readonly string[],
+    segments: ReadonlyOrderedMap<number, Segment>,
+  ): Promise<Holes> {
+    const all: Hole[] = [];
+    for (const file of names) {
+      const from = offsetOfKept(file, '.damaged');
+      if (from !== undefined) all.push({ file, from, to: await endOfHole(segments.floor(from)?.[1], from) });
+    }
+    return new Holes(
+      storage,
+      all.sort((a, b) => a.from - b.from),
+    );
+  }
+
+  private constructor(storage: LogStorage, all: readonly Hole[]) {
+    this.#storage = storage;
+    this.#all = all;
+  }
+
+  get isEmpty(): boolean {
+    return this.#all.length === 0;
+  }
+
+  /** The holes that are not entirely below `offset`. */
+  from(offset: number): Hole[] {
+    return this.#all.filter(({ from, to }) => from >= offset || to > offset);
+  }
+
+  /** The first hole that a consumer at `offset` would run into. */
+  ahead(offset: number): Hole | undefined {
+    return this.isEmpty ? undefined : this.#all.find(({ from, to }) => to > from && to > offset);
+  }
+
+  /** Forgets the holes that a truncation to `offset` has removed, since those offsets are fetched again. */
+  async truncateTo(offset: number): Promise<void> {
+    const removed = this.from(offset);
+    if (removed.length === 0) return;
+    const { fs, directory } = this.#storage;
+    for (const { file } of removed) await fs.remove(`${directory}/${file}`);
+    await fs.syncDirectory(directory);
+    this.#all = this.#all.filter((hole) => !removed.includes(hole));
+  }
+
+  /** Forgets the holes whose file the operator has deleted to accept the loss. */
+  async forgetAccepted(): Promise<void> {
+    const { directory, fs } = this.#storage;
+    for (const hole of this.#all) {
+      const isGone = !(await fs.exists(`${directory}/${hole.file}`)) && (await fs.exists(directory));
+      if (isGone) this.#all = this.#all.filter((each) => each !== hole);
+    }
+  }
+
+  /** Takes over the holes of the log that this one was copied from. */
+  async inherit(other: Holes): Promise<void> {
+    if (other.isEmpty) return;
+    await copyDamaged(other.#storage, this.#storage.directory);
+    this.#all = other.#all;
+  }
+}
+
+async function endOfHole(segment: Segment | undefined, from: number): Promise<number> {
+  try {
+    for await (const [first] of segment?.scan(await segment.positionOf(from)) ?? []) {
+      const { count, baseOffset, nextOffset } = first!.batch;
+      return count === 0 && baseOffset <= from ? nextOffset : from;
+    }
+  } catch (error) {
+    // Further corruption in this segment stops readers by itself.
+    if (!(error instanceof KafkaError)) throw error;
+  }
+  return from;
+}

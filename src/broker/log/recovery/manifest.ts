@@ -1,0 +1,101 @@
+/**
+ * The `.samsa-manifest` file stores the facts about a log that its other files cannot prove (ADR 0120). It is written
+ * before a listed segment is removed or shortened, so a segment that contradicts it was damaged.
+ */
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { formatChecked, parseChecked } from '../directories/checked-json.ts';
+import { isOutOfSpace } from '../directories/disk-space.ts';
+import { MANIFEST, OUTDATED_MANIFEST } from '../directories/file-names.ts';
+import type { LogStorage } from '../segments/segment-files.ts';
+
+export interface LogFacts {
+  readonly logStartOffset: number;
+  /** Whether compaction may have left gaps between offsets, on this replica or on one that it copied. */
+  readonly mayHaveGaps: boolean;
+  /** The segments that have records. `flushedBytes` is 0 until a segment is sealed and flushed. */
+  readonly segments: readonly (readonly [baseOffset: number, flushedBytes: number])[];
+}
+
+type Replace = (path: string, text: string) => Promise<void>;
+
+/** The caller must not run two writes at once. */
+export class Manifest {
+  readonly #storage: LogStorage;
+  #facts: LogFacts | undefined;
+  #isOutdated = false;
+
+  constructor(storage: LogStorage) {
+    this.#storage = storage;
+  }
+
+  /** What the file says; undefined if the log has none. */
+  get facts(): LogFacts | undefined {
+    return this.#facts;
+  }
+
+  /** @param names the files in the log's directory */
+  load(names: readonly string[], logger: Logger): void {
+    this.#isOutdated = names.includes(OUTDATED_MANIFEST);
+    const name = [MANIFEST, OUTDATED_MANIFEST].find((each) => names.includes(each));
+    if (name === undefined) return;
+    const path = this.#pathOf(name);
+    const facts = parseChecked<LogFacts>(String(this.#storage.fs.startup.readFile(path)));
+    if (facts === undefined) logger.warn({ path }, 'ignored a corrupt manifest; missing segments may go unnoticed');
+    else this.#facts = name === MANIFEST ? facts : { ...facts, segments: [] };
+  }
+
+  /** Removes the file, because Apache Kafka has changed the log without updating it. */
+  async discard(names: readonly string[]): Promise<void> {
+    const { fs, directory } = this.#storage;
+    const found = [MANIFEST, OUTDATED_MANIFEST].filter((name) => names.includes(name));
+    for (const name of found) await fs.remove(this.#pathOf(name));
+    if (found.length > 0) await fs.syncDirectory(directory);
+  }
+
+  has(facts: LogFacts): boolean {
+    return this.#facts !== undefined && !this.#isOutdated && formatChecked(facts) === formatChecked(this.#facts);
+  }
+
+  /** @param replace writes the file; by default, durably */
+  async write(
+    facts: LogFacts,
+    replace: Replace = (path, text) => this.#storage.fs.replaceFile(path, text),
+  ): Promise<void> {
+    if (this.has(facts)) return;
+    await replace(this.#pathOf(MANIFEST), formatChecked(facts));
+    this.#facts = facts;
+    if (this.#isOutdated) await this.#storage.fs.remove(this.#pathOf(OUTDATED_MANIFEST));
+    this.#isOutdated = false;
+  }
+
+  /**
+   * Like `write`, but works on a full disk, where segments must be deleted to free space. There, the file is renamed,
+   * which withdraws its list of segments and keeps its other facts.
+   * @returns false if the new facts were not stored
+   */
+  async writeOrWithdraw(facts: LogFacts): Promise<boolean> {
+    const { fs, directory } = this.#storage;
+    try {
+      await this.write(facts);
+      return true;
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+    }
+    if (!(await fs.exists(this.#pathOf(MANIFEST)))) return false;
+    await fs.rename(this.#pathOf(MANIFEST), this.#pathOf(OUTDATED_MANIFEST));
+    await fs.syncDirectory(directory);
+    this.#isOutdated = true;
+    return false;
+  }
+
+  /** Stops listing the segments that recovery is about to change. */
+  async unlist(isChanging: (baseOffset: number) => boolean): Promise<void> {
+    const facts = this.#facts;
+    if (facts === undefined || !facts.segments.some(([baseOffset]) => isChanging(baseOffset))) return;
+    await this.writeOrWithdraw({ ...facts, segments: facts.segments.filter(([offset]) => !isChanging(offset)) });
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#storage.directory}/${name}`;
+  }
+}

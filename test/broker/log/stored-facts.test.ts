@@ -1,0 +1,138 @@
+/** Tests the manifest, holes and the other rules of `docs/storage.md` on a `LogManager`. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { type LogFault, remedyFor } from '../../../src/broker/log/recovery/decision.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, NOW, readAll, TOPIC_ID, values } from './fixture.ts';
+
+const ORDERS = { topic: 'orders', partition: 0 };
+const SIZE = batch(['v0']).length;
+const CONSUMER = { maxBytes: 1000, minOneMessage: true, isolation: 'highWatermark' } as const;
+const segment = (offset: number): string => `/a/orders-0/${String(offset).padStart(20, '0')}.log`;
+
+/** Creates a log with the offsets 0 to 5, two per segment. */
+async function threeSegments(more: Partial<LogManagerOptions> = {}) {
+  const fs = new MemoryFileSystem({ tracksDurability: true });
+  const clock = new SimulatedClock(NOW);
+  const open = (config: Partial<LogConfig> = {}) =>
+    LogManager.open({
+      ...{ dirs: ['/a', '/b'], fs, clock, logger: silentLogger },
+      configFor: () => ({ ...defaultLogConfig, segmentBytes: SIZE * 2, ...config }),
+      ...more,
+    });
+  const logs = await open();
+  const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
+  for (const value of values('v', 6)) await append(log, batch([value]));
+  log.updateHighWatermark(6);
+  return { fs, clock, logs, log, open };
+}
+
+async function offsetsOf(log: Log): Promise<number[]> {
+  return (await readAll(log)).map(([offset]) => offset);
+}
+
+describe('a lost segment', () => {
+  it.each([
+    [0, [2, 3, 4, 5]],
+    [2, [0, 1, 4, 5]],
+  ])('at offset %i becomes a hole, at which consumers fail until the operator accepts the loss', async (lost, left) => {
+    const { fs, clock, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove(segment(lost));
+    const first = await open();
+    expect(first.haveLostRecords).toBe(true);
+    await first.close();
+    const log = (await open()).get(ORDERS)!;
+    expect([log.logStartOffset, log.damagedFrom, await offsetsOf(log)]).toEqual([0, lost, left]);
+    await expect(log.read(lost + 1, CONSUMER)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
+    await fs.remove(`${segment(lost)}.damaged`);
+    await clock.advance(10_000);
+    await expect.poll(() => log.damagedFrom).toBeUndefined();
+    expect((await log.read(lost + 1, CONSUMER)).nextOffset).toBe(lost + 2);
+  });
+
+  it('is noticed in a compacted log, whose gaps are otherwise legitimate', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove(segment(2));
+    expect((await open({ cleanupPolicy: new Set(['compact']) })).get(ORDERS)!.damagedFrom).toBe(2);
+  });
+
+  it('is not damage if Apache Kafka has used the directory, since its retention may have deleted it', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove(segment(0));
+    await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\norders 0 6\n');
+    const log = (await open()).get(ORDERS)!;
+    expect([log.logStartOffset, log.damagedFrom]).toEqual([2, undefined]);
+    expect(String(await fs.readFile('/a/replication-offset-checkpoint'))).toContain('#crc32c');
+  });
+
+  it('is not damage if retention deleted it on a full disk', async () => {
+    const { fs, logs, log, open } = await threeSegments();
+    await logs.close();
+    const again = await open({ retentionBytes: log.sizeInBytes - SIZE * 2 });
+    const free = fs.inject({ operation: 'write', code: 'ENOSPC' });
+    expect(await again.cleanup()).toBe(1);
+    fs.kill();
+    free();
+    const recovered = (await open()).get(ORDERS)!;
+    expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([2, undefined]);
+  });
+});
+
+it('records whose flush failed survive a reboot after the next process has flushed them', async () => {
+  const { fs, logs, log, open } = await threeSegments();
+  await log.tiered.settleAt(4);
+  fs.inject({ operation: 'sync', path: /4\.log$/, code: 'EIO', times: 1 });
+  await expect(log.flush()).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+  await logs.close();
+  await (await open()).close();
+  fs.remount();
+  expect(await offsetsOf((await open()).get(ORDERS)!)).toEqual([0, 1, 2, 3, 4, 5]);
+});
+
+it('an empty leftover directory on another disk does not prevent startup', async () => {
+  const { fs, logs, open } = await threeSegments();
+  await logs.close();
+  await fs.makeDirectory('/b/orders-0');
+  expect((await open()).get(ORDERS)!.logEndOffset).toBe(6);
+});
+
+describe('a log directory stays online', () => {
+  it('if a compaction is aborted just before it replaces its segments', async () => {
+    const { logs, log } = await threeSegments();
+    log.updateConfig({ ...log.config, cleanupPolicy: new Set(['compact']) });
+    const { compactable } = log;
+    const check = await compactable.begin();
+    const old = compactable.sealedSegments(0);
+    const cleaned = await compactable.newCleaned(old[0]!);
+    log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) });
+    await expect(compactable.replace(cleaned, old, check)).rejects.toMatchObject({ code: 'COMPACTION_ABORTED' });
+    expect([log.isOffline, logs.directories()[0]!.isOffline]).toEqual([false, false]);
+  });
+
+  it('if one of its logs fails without an I/O error, but is not marked as cleanly shut down', async () => {
+    let failures = 0;
+    const { fs, logs, log } = await threeSegments({ onLogFailure: () => void failures++ });
+    log.compactable.fail(new TypeError('a bug'));
+    expect([log.isOffline, logs.directories()[0]!.isOffline, failures]).toEqual([true, false, 1]);
+    await logs.close();
+    expect(await fs.exists('/a/.kafka_cleanshutdown')).toBe(false);
+  });
+});
+
+it('recovery follows the table in docs/storage.md', () => {
+  const text = readFileSync(new URL('../../../docs/storage.md', import.meta.url), 'utf8');
+  const rows = [...text.matchAll(/^\| ([a-z ]+) \| (hole|truncate) \| (hole|truncate) \|/gm)];
+  expect(rows).toHaveLength(6);
+  for (const [, fault, ...remedies] of rows) {
+    const evidence = [true, false].map((isFlushed) => ({ isFlushed, isCommitted: false, refusesHoles: false }));
+    expect(evidence.map((each) => remedyFor(fault as LogFault, each))).toEqual(remedies);
+  }
+});

@@ -1,0 +1,211 @@
+/** Compares what a broker or cluster serves over the Kafka protocol with a `Ledger`. */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
+import { Fetcher } from '../../../src/client/fetch.ts';
+import { committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { type Isolation, listOffsets } from '../../../src/client/offsets.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
+import type { World } from '../world.ts';
+import { describeRecord, existingPartitions, type Ledger, type PartitionLedger, type SentRecord } from './ledger.ts';
+import { GROUP, sendBatch, Workload } from './workload.ts';
+
+export interface Excuses {
+  /** A broker that is not durable has lost power, so unflushed records may be missing from the end of each log. */
+  readonly lostUnflushed?: boolean;
+  /**
+   * The name of a partition whose only copy was damaged. Its records may be unreadable, but a consumer must get an
+   * error instead of skipping them.
+   */
+  readonly damaged?: string;
+}
+
+interface Served {
+  readonly start: number;
+  readonly end: number;
+  /** The offset of each record that was read. */
+  readonly offsets: Map<SentRecord, number>;
+  /** The offsets at which a fetch failed with CORRUPT_MESSAGE. */
+  readonly corrupt: Set<number>;
+}
+
+export class Checker {
+  readonly #world: World;
+  readonly #ledger: Ledger;
+  readonly #client: Cluster;
+  readonly #excuses: Excuses;
+  /** Whether records of the damaged partition are missing. */
+  hasFoundLoss = false;
+  /** Whether a consumer has received an error for it. */
+  hasSeenCorruption = false;
+
+  constructor(world: World, ledger: Ledger, client: Cluster, excuses: Excuses = {}) {
+    this.#world = world;
+    this.#ledger = ledger;
+    this.#client = client;
+    this.#excuses = excuses;
+  }
+
+  /**
+   * Throws a `Violation` if a promise is broken. Afterwards the ledger describes exactly what was served, so a later
+   * check requires the same.
+   */
+  async check(): Promise<void> {
+    await this.#checkTopics();
+    const places = existingPartitions(this.#ledger);
+    await this.#checkCommits(places);
+    for (const place of places) await this.#checkRecords(place);
+    if (this.#excuses.damaged !== undefined) return;
+    // New writes must work. The transaction also ends any that was left open, unless the coordinator may have lost
+    // the producer's epoch (ADR 0067).
+    const workload = new Workload(this.#world, this.#ledger, () => this.#client, 1);
+    await workload.transact(true, this.#excuses.lostUnflushed === true ? 'another writer' : undefined);
+    for (const place of places) await workload.produce(place);
+    if (places.length > 0) await workload.commit(places[0]!);
+    if (this.#excuses.lostUnflushed !== true) await this.#checkTransactions(places);
+  }
+
+  async #checkTopics(): Promise<void> {
+    const { topics } = await this.#client.metadata(null);
+    for (const [name, topic] of this.#ledger.topics) {
+      const found = topics.find((each) => each.name === name && each.errorCode === ErrorCode.NONE);
+      if (topic.state === 'changing') topic.state = found === undefined ? 'deleted' : 'exists';
+      if (topic.state === 'exists' && found === undefined) throw new Violation(`lost topic: ${name}`);
+      if (topic.state === 'deleted' && found !== undefined) throw new Violation(`deleted topic is back: ${name}`);
+    }
+  }
+
+  async #checkCommits(places: readonly PartitionLedger[]): Promise<void> {
+    const found = await committedOffsets(this.#client, GROUP, null, { isStable: false });
+    const asked = await committedOffsets(this.#client, GROUP, places, { isStable: false });
+    for (const place of places) {
+      const name = partitionName(place);
+      const allowed = this.#excuses.lostUnflushed === true ? [-1, ...place.everCommitted] : place.commits;
+      for (const offset of [found.get(name)?.offset ?? -1, asked.get(name)?.offset ?? -1]) {
+        if (!allowed.includes(offset)) {
+          throw new Violation(`wrong committed offset: ${name} has ${offset}, expected one of ${allowed}`);
+        }
+        place.commits = [offset];
+      }
+    }
+  }
+
+  async #checkRecords(place: PartitionLedger): Promise<void> {
+    const name = partitionName(place);
+    const served = await this.#read(place, 'read_uncommitted');
+    const { start, end, offsets, corrupt } = served;
+    const topic = this.#ledger.topics.get(place.topic)!;
+    const isDamaged = this.#excuses.damaged === name;
+    if (start < place.deletedBefore) {
+      throw new Violation(`DeleteRecords was undone: ${name} starts at ${start}, not at ${place.deletedBefore}`);
+    }
+    // Size-based retention always keeps the last few records.
+    const retainedFrom = topic.hasRetention ? (place.records.findLast(isPlaced)?.offset ?? 0) : 0;
+    if (start > Math.max(place.mayStartAt, retainedFrom)) {
+      throw new Violation(`lost head: ${name} starts at ${start}, but nobody deleted more than ${place.mayStartAt}`);
+    }
+    for (const record of place.records.filter(isPlaced)) {
+      const { offset, isFlushed } = record;
+      if (offset < start || offsets.has(record) || this.#isCompactedAway(place, record, served)) continue;
+      if (offset >= end && this.#excuses.lostUnflushed === true && isFlushed !== true) continue;
+      if (!isDamaged || (offset < end && !corrupt.has(offset))) {
+        const how = offset < end ? 'skipped' : 'lost';
+        throw new Violation(`${how} record: ${describeRecord(place, record)}; the log has ${start} to ${end}`);
+      }
+      this.hasFoundLoss = true;
+    }
+    if (isDamaged) return;
+    for (const record of place.records) {
+      if (offsets.has(record)) record.offset = offsets.get(record)!;
+      else if ((record.offset ?? 0) >= end) delete record.offset;
+    }
+    await this.#checkRetry(place, served);
+  }
+
+  /** A producer that repeats its last batch must not create duplicates. */
+  async #checkRetry(place: PartitionLedger, { offsets }: Served): Promise<void> {
+    const batch = place.lastBatch;
+    const offset = batch === undefined ? undefined : offsets.get(batch.records[0]!);
+    if (batch === undefined || offset === undefined) {
+      delete place.lastBatch;
+      return;
+    }
+    const again = await sendBatch(this.#client, place, batch);
+    if (again !== offset) throw new Violation(`duplicate: a retry of ${partitionName(place)}:${offset} got ${again}`);
+    for (const [at, record] of batch.records.entries()) record.offset = offset + at;
+  }
+
+  /** Whether compaction explains the absence of a record without changing what a consumer computes for its key. */
+  #isCompactedAway({ topic, records }: PartitionLedger, record: SentRecord, { offsets, corrupt }: Served): boolean {
+    if (!this.#ledger.topics.get(topic)!.wasCompacted) return false;
+    const mayCount = ({ transaction }: SentRecord): boolean =>
+      transaction === undefined || this.#ledger.transactions[transaction] !== 'aborted';
+    const { transaction } = record;
+    if (transaction !== undefined && this.#ledger.transactions[transaction] !== 'committed') return true;
+    const ofKey = records.filter((each) => each.key === record.key && mayCount(each));
+    const at = ofKey.indexOf(record);
+    const isThere = (each: SentRecord): boolean => offsets.has(each) || corrupt.has(each.offset ?? -1);
+    if (ofKey.slice(at + 1).some(isThere)) return true;
+    const isDeleted = ofKey.slice(at).some(({ value }) => value === null);
+    return isDeleted && !ofKey.slice(0, at).some((each) => offsets.has(each) && each.transaction === undefined);
+  }
+
+  async #checkTransactions(places: readonly PartitionLedger[]): Promise<void> {
+    const { transactions, topics } = this.#ledger;
+    for (const place of places) {
+      const { start, offsets } = await this.#read(place, 'read_committed');
+      for (const record of place.records) {
+        const { transaction: id, offset = -1 } = record;
+        const isVisible = offsets.has(record);
+        if (id === undefined || (!isVisible && (offset < start || topics.get(place.topic)!.wasCompacted))) continue;
+        if (transactions[id] === 'unknown') transactions[id] = isVisible ? 'committed' : 'aborted';
+        if (isVisible === (transactions[id] === 'committed')) continue;
+        const what = isVisible ? 'visible' : 'invisible';
+        throw new Violation(`torn transaction: ${describeRecord(place, record)} is ${what}, but ${transactions[id]}`);
+      }
+    }
+  }
+
+  async #read(place: PartitionLedger, isolation: Isolation): Promise<Served> {
+    const { topic, partition } = place;
+    const name = partitionName(place);
+    const offsetAt = async (timestamp: number) => (await listOffsets(this.#client, [place], timestamp)).get(name)!;
+    const end = await offsetAt(LATEST_TIMESTAMP);
+    const start = await offsetAt(EARLIEST_TIMESTAMP);
+    const served: Served = { start, end, offsets: new Map(), corrupt: new Set() };
+    const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
+    const fetcher = new Fetcher(this.#client);
+    for (let offset = start; offset < end; ) {
+      const [fetched] = await fetcher.fetch({ partitions: [{ topic, partition, offset }], isolation, maxWaitMs: 100 });
+      const { error, messages, nextOffset } = fetched!;
+      if (error?.error === 'CORRUPT_MESSAGE' && this.#excuses.damaged === name) {
+        this.hasSeenCorruption = true;
+        served.corrupt.add(offset++);
+        continue;
+      }
+      // Retention or an election may have intervened.
+      if (error?.error === 'OFFSET_OUT_OF_RANGE' || error?.error === 'NOT_LEADER_OR_FOLLOWER') {
+        await this.#world.sleep(10);
+        return this.#read(place, isolation);
+      }
+      if (error !== null) throw new Violation(`unreadable: ${name}:${offset}: ${error.message}`);
+      for (const message of messages) {
+        const record = byTimestamp.get(Number(message.timestamp));
+        if (record === undefined && this.#ledger.strays.has(Number(message.timestamp))) continue;
+        const value = message.value?.toString() ?? null;
+        if (record?.value !== value) throw new Violation(`foreign record: ${name}:${message.offset} is ${value}`);
+        if (served.offsets.has(record) || (record.offset ?? message.offset) !== message.offset) {
+          throw new Violation(`duplicate or moved record: ${describeRecord(place, record)} is at ${message.offset}`);
+        }
+        served.offsets.set(record, message.offset);
+      }
+      offset = nextOffset;
+    }
+    return served;
+  }
+}
+
+function isPlaced(record: SentRecord): record is SentRecord & { offset: number } {
+  return record.offset !== undefined;
+}

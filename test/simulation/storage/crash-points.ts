@@ -1,0 +1,337 @@
+/**
+ * Enumerates the faults of one whole broker with two disks, as SQLite's tests do: a crash before every file operation,
+ * an error in every file operation, and damage to every segment. The seed selects the workload, and whether the broker
+ * is durable. Startup, recovery and shutdown are part of the workload.
+ */
+import { crc32 } from 'node:zlib';
+import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
+import {
+  type FileOperation,
+  MemoryFileSystem,
+  MUTATIONS,
+} from '../../../src/common/platform/files/memory-file-system.ts';
+import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { brokerConfig } from '../one-broker.ts';
+import { World } from '../world.ts';
+import { Checker, type Excuses } from './check.ts';
+import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
+import { type Ledger, markFlushed, newLedger } from './ledger.ts';
+import { STORAGE_SETTINGS, Workload } from './workload.ts';
+
+/** The number of distinct faults that a run has checked, by kind. */
+export interface FaultCounts {
+  readonly faults: Readonly<Record<string, number>>;
+}
+
+const STEPS = 30;
+const SOON_MS = 20_000;
+/** Long enough for a resumed move to finish, and for each periodic task to run. */
+const SETTLE_MS = 800;
+/** One in this many recoveries is itself crashed at every point. */
+const NESTING = 100;
+/** `FAULT` is a regular expression that restricts a run to some faults, by the names in its report. */
+const SELECTED = new RegExp(process.env.FAULT ?? '');
+const configs = new Map<boolean, BrokerConfig>();
+
+/** One machine, whose broker the caller starts and stops. */
+class Bench extends World {
+  readonly machine: SimulatedMachine;
+  readonly isDurable: boolean;
+  readonly ledger: Ledger;
+  /** The error that made the broker exit, if any. */
+  exit: unknown;
+  #isWanted = false;
+  #broker: Broker | undefined;
+  #client: Cluster | undefined;
+
+  constructor(seed: number, isDurable: boolean, ledger = newLedger(), disk?: MemoryFileSystem) {
+    super(seed);
+    this.isDurable = isDurable;
+    this.ledger = ledger;
+    const config =
+      configs.get(isDurable) ??
+      brokerConfig({ ...STORAGE_SETTINGS, ...(isDurable && { 'log.flush.interval.messages': '1' }) });
+    configs.set(isDurable, config);
+    const onFatal = (failure: unknown): void => {
+      this.exit ??= failure;
+    };
+    this.machine = this.add('node1', async (ports) => {
+      if (!this.#isWanted) return;
+      const options = { ...ports, config, logger: loggerOf(this), executor: new InlineExecutor(ports), onFatal };
+      this.#broker = await Broker.start(options).catch((failure) => void onFatal(failure));
+    });
+    this.machine.kill();
+    if (disk !== undefined) this.machine.disk.forkFrom(disk);
+    this.#isWanted = true;
+  }
+
+  get client(): Cluster {
+    this.#client ??= this.#broker!.localClient().cluster;
+    return this.#client;
+  }
+
+  /** Kills the broker if it is running, and starts it. */
+  async boot(): Promise<void> {
+    this.machine.kill();
+    this.exit = this.#broker = this.#client = undefined;
+    this.start(this.machine);
+    await this.#untilOrExit('the broker starts', () => this.#broker !== undefined);
+  }
+
+  async stop(): Promise<void> {
+    this.tell('graceful shutdown');
+    if (this.#broker !== undefined) await this.perform('the broker stops', this.#broker.stop());
+  }
+
+  /** Runs until `work` settles. Rejects if it does, or if the broker exits. */
+  async perform(what: string, work: Promise<unknown>): Promise<void> {
+    let isSettled = false;
+    const settled = (): void => {
+      isSettled = true;
+    };
+    work.then(settled, settled);
+    await this.#untilOrExit(what, () => isSettled);
+    await work;
+  }
+
+  /**
+   * Runs the workload from an empty machine.
+   * @param afterStep returns true to end the workload early
+   */
+  async work(afterStep: () => Promise<boolean> | boolean): Promise<void> {
+    const workload = new Workload(this, this.ledger, () => this.client, 1);
+    await this.boot();
+    await this.perform('topics are created', workload.begin());
+    for (let step = 0; step < STEPS && !(await afterStep()); step++) {
+      const dice = this.random.float();
+      if (dice < 0.06) {
+        await this.stop();
+        markFlushed(this.ledger);
+      }
+      if (dice < 0.12) await this.boot();
+      else await this.perform('an operation ends', workload.step());
+    }
+  }
+
+  /** Checks the running broker against the ledger. */
+  async check(excuses: Excuses = {}): Promise<void> {
+    const checker = new Checker(this, this.ledger, this.client, excuses);
+    await this.perform('the check ends', checker.check());
+    const problems = this.#broker!.problems();
+    if (excuses.damaged === undefined && problems.length > 0) throw new Violation(`unhealthy: ${problems}`);
+    const isReported = problems.length > 0 || checker.hasSeenCorruption;
+    if (checker.hasFoundLoss && !isReported) throw new Violation('silent loss: the broker reports no problem');
+  }
+
+  async #untilOrExit(what: string, isTrue: () => boolean): Promise<void> {
+    await this.until(what, () => this.exit !== undefined || isTrue(), SOON_MS);
+    if (this.exit !== undefined) throw new Violation(`the broker exits: ${this.exit}`, { cause: this.exit });
+  }
+}
+
+interface CrashPoint {
+  readonly name: string;
+  readonly disk: MemoryFileSystem;
+  readonly ledger: Ledger;
+}
+
+/** Collects the failures of a run, so that one failure does not hide others. */
+class Findings {
+  readonly #byKind = new Map<string, { count: number; readonly example: string }>();
+
+  async note(fault: string, run: () => Promise<void>): Promise<void> {
+    if (!SELECTED.test(fault)) return;
+    try {
+      await run();
+    } catch (failure) {
+      const message = failure instanceof Error ? failure.message : String(failure);
+      const kind = message.replace(/\d+/g, '').slice(0, 30);
+      const found = this.#byKind.get(kind) ?? { count: 0, example: `${message} [${fault}]` };
+      this.#byKind.set(kind, { ...found, count: found.count + 1 });
+    }
+  }
+
+  throwIfAny(): void {
+    const lines = [...this.#byKind.values()].map(({ count, example }) => `${count} × ${example}`);
+    if (lines.length > 0) throw new Violation(lines.join('\n'));
+  }
+}
+
+/**
+ * Kills the broker, and separately cuts its power, before each operation that changes a disk.
+ * @param stride checks only one in this many crash points
+ */
+export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCounts> {
+  const isDurable = seed % 2 === 0;
+  const findings = new Findings();
+  const states = new Set<number>();
+  let recoveries = 0;
+
+  const watch = (bench: Bench, prefix: string): CrashPoint[] => {
+    const points: CrashPoint[] = [];
+    let count = 0;
+    bench.machine.disk.onOperation = (operation, path) => {
+      if (!mayChangeDisk(operation) || (++count + seed) % stride !== 0) return;
+      const disk = new MemoryFileSystem({ tracksDurability: true });
+      disk.forkFrom(bench.machine.disk);
+      points.push({ name: `${prefix}${count} ${operation} ${path}`, disk, ledger: structuredClone(bench.ledger) });
+    };
+    return points;
+  };
+
+  const crashAt = async (point: CrashPoint, lostPowerBefore?: boolean): Promise<void> => {
+    for (const losesPower of [false, true]) {
+      const name = `${point.name}, ${losesPower ? 'power cut' : 'kill'}`;
+      if (!SELECTED.test(name) && !process.env.FAULT?.includes('then')) continue;
+      const disk = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(crc32(name)) });
+      disk.forkFrom(point.disk);
+      if (losesPower) disk.crash();
+      const digest = digestOf(disk, '/', point.ledger.counter);
+      if (states.has(digest)) continue;
+      states.add(digest);
+      const hasLostPower = losesPower || lostPowerBefore === true;
+      const isNested = lostPowerBefore === undefined && ++recoveries % NESTING === 0;
+      const newBench = () => new Bench(crc32(name) % 2 ** 30, isDurable, structuredClone(point.ledger), disk);
+      await findings.note(name, async () => {
+        const bench = newBench();
+        await bench.boot();
+        await bench.check({ lostUnflushed: hasLostPower && !isDurable });
+      });
+      if (!isNested) continue;
+      const bench = newBench();
+      const nested = watch(bench, `${name}, then `);
+      // The check above has reported any failure to start.
+      await bench.boot().catch(() => {});
+      for (const each of nested) await crashAt(each, hasLostPower);
+    }
+  };
+
+  const bench = new Bench(seed, isDurable);
+  const points = watch(bench, '');
+  const drain = async (): Promise<boolean> => {
+    for (const point of points.splice(0)) await crashAt(point);
+    return false;
+  };
+  await bench.work(drain);
+  await bench.stop();
+  await drain();
+  findings.throwIfAny();
+  return { faults: { 'crash states': states.size } };
+}
+
+/**
+ * Fails each file operation once. The operator then repairs the disk and restarts the broker, and later reboots.
+ * @param stride fails only one in this many operations
+ */
+export async function runDiskErrors(seed: number, stride = 1): Promise<FaultCounts> {
+  const isDurable = seed % 2 === 0;
+  const operations: { readonly operation: FileOperation; readonly path: string }[] = [];
+  const plain = new Bench(seed, isDurable);
+  plain.machine.disk.onOperation = (operation, path) => void operations.push({ operation, path });
+  await plain.work(() => false);
+  await plain.stop();
+  const findings = new Findings();
+  const random = seededRandom(seed);
+  let errors = 0;
+  for (const [target, { operation, path }] of operations.entries()) {
+    const [dice, code, isKilled] = [random.float(), random.float() < 0.5 ? 'EIO' : 'ENOSPC', random.float() < 0.5];
+    const name = `${target} ${operation} ${path}`;
+    if (dice * stride >= 1 || !SELECTED.test(name)) continue;
+    errors++;
+    await findings.note(name, async () => {
+      const bench = new Bench(seed, isDurable);
+      const { disk } = bench.machine;
+      let count = 0;
+      disk.onOperation = () => {
+        if (count++ !== target) return;
+        bench.tell(`${operation} of ${path} fails`);
+        disk.inject({ operation, code: mayChangeDisk(operation) ? code : 'EIO', times: 1 });
+      };
+      let stepsLeft = 2;
+      // Anything may fail until the restart, but whatever is acknowledged must last.
+      const tell = (failure: unknown) => bench.tell(String(failure));
+      await bench.work(() => count > target && stepsLeft-- === 0).catch(tell);
+      if (!isKilled || count <= target) {
+        bench.exit = undefined;
+        await bench.stop().catch(tell);
+      }
+      disk.onOperation = undefined;
+      await bench.boot();
+      await bench.run(SETTLE_MS);
+      await bench.check();
+      if (!isKilled) await bench.stop();
+      bench.machine.kill();
+      if (isDurable || !isKilled) disk.crash();
+      else disk.remount();
+      await bench.boot();
+      await bench.check();
+    });
+  }
+  findings.throwIfAny();
+  return { faults: { 'injected errors': errors } };
+}
+
+/** Loses, shortens and corrupts each segment, after a kill and after a graceful shutdown. */
+export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCounts> {
+  const bench = new Bench(seed, seed % 2 === 0);
+  await bench.work(() => false);
+  await bench.run(SETTLE_MS);
+  const killed = new MemoryFileSystem({ tracksDurability: true });
+  killed.forkFrom(bench.machine.disk);
+  await bench.stop();
+  const findings = new Findings();
+  let count = 0;
+  for (const [how, disk] of Object.entries({ kill: killed, shutdown: bench.machine.disk })) {
+    for (const { partition, path, isActive } of segmentFiles(disk)) {
+      for (const damage of DAMAGES) {
+        // Nothing records where the log of a killed broker ended (docs/storage.md).
+        if (how === 'kill' && isActive && damage !== 'flip a byte in') continue;
+        if ((++count + seed) % stride !== 0) continue;
+        await findings.note(`${how}, ${damage} ${path}`, async () => {
+          const damaged = new Bench(seed + count, bench.isDurable, structuredClone(bench.ledger), disk);
+          await damageFile(damaged.machine.disk, path, damage);
+          // A second restart must not forget the damage.
+          for (const _ of [1, 2]) {
+            await damaged.boot();
+            await damaged.check({ damaged: partition });
+          }
+        });
+      }
+    }
+  }
+  findings.throwIfAny();
+  return { faults: { 'damaged files': Math.floor(count / stride) } };
+}
+
+/** Opening a file may create or truncate it. */
+function mayChangeDisk(operation: FileOperation): boolean {
+  return operation === 'open' || MUTATIONS.has(operation);
+}
+
+function digestOf(disk: MemoryFileSystem, directory: string, digest: number): number {
+  return disk.startup.list(directory).reduce(
+    (sum, { name, isDirectory }) => {
+      const path = `${directory}/${name}`;
+      const named = crc32(path, sum);
+      if (isDirectory) return digestOf(disk, path, named);
+      const bytes = disk.startup.readFile(path)!;
+      return bytes.length === 0 ? named : crc32(bytes, named);
+    },
+    crc32(disk.session(), digest),
+  );
+}
+
+/** Adds the broker's log to the story when a seed is replayed. */
+export function loggerOf(world: World): Logger {
+  if (process.env.SEED === undefined) return silentLogger;
+  const tell = (fields: object, message: string): void =>
+    world.tell(`  ${message} ${JSON.stringify(fields, (_, value) => (value instanceof Error ? `${value}` : value))}`);
+  const logger: Logger = { debug() {}, info: tell, warn: tell, error: tell, child: () => logger };
+  return logger;
+}

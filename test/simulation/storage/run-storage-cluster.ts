@@ -1,0 +1,152 @@
+/**
+ * Runs the storage workload on three durable brokers with two disks each. Machines crash, flushes
+ * fail, and segment files are lost or damaged. No loss is excused.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { batches } from '../../../protocol/records/batch.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
+import * as api from '../../support/apis.ts';
+import { BrokerCluster, imageOf } from '../broker-cluster.ts';
+import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';
+import { Checker } from './check.ts';
+import { type FaultCounts, loggerOf } from './crash-points.ts';
+import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
+import { existingPartitions, type Ledger, newLedger } from './ledger.ts';
+import { STORAGE_SETTINGS, Workload } from './workload.ts';
+
+const IDS = [1, 2, 3];
+const CALM_MS = 60_000;
+const CLIENT = { 'request.timeout.ms': '2000', 'default.api.timeout.ms': '10000' };
+const CLUSTER_SETTINGS = {
+  ...SETTINGS,
+  ...STORAGE_SETTINGS,
+  'log.cleaner.enable': 'true',
+  'transaction.state.log.num.partitions': '1',
+  'log.flush.interval.messages': '1',
+  'min.insync.replicas': '2',
+};
+
+class StorageCluster extends BrokerCluster {
+  protected override readonly logger = loggerOf(this);
+  /** The machines whose current process has seen a failed flush. Only these may exit. */
+  readonly #failedDisks = new Set<SimulatedMachine>();
+  readonly #heals: (() => void)[] = [];
+
+  override trouble(): void {
+    const node = this.pick(this.nodes);
+    if (node === undefined) return;
+    const { machine } = node;
+    const dice = this.random.float();
+    if (dice < 0.5) this.crash(machine);
+    else if (dice < 0.6) for (const each of this.machines) this.crash(each);
+    else if (dice < 0.8) this.restart(node);
+    else {
+      const onStruck = (): void => {
+        this.tell(`a flush fails on ${machine.name}`);
+        this.#failedDisks.add(machine);
+        this.time.after(this.between([0, 500]), () => this.crash(machine, false));
+      };
+      this.#heals.push(machine.disk.inject({ operation: 'sync', code: 'EIO', times: 1, onStruck }));
+    }
+  }
+
+  override start(machine: SimulatedMachine): void {
+    if (!machine.isRunning) this.#failedDisks.delete(machine);
+    super.start(machine);
+  }
+
+  protected override nodeFailed(machine: SimulatedMachine, failure: unknown): void {
+    if (!this.#failedDisks.has(machine)) super.nodeFailed(machine, failure);
+  }
+
+  /** Ends all faults, and waits until every replica is in sync. */
+  async recover(): Promise<void> {
+    for (const heal of this.#heals.splice(0)) heal();
+    await this.run(1000);
+    this.calm();
+    const isWhole = () => this.allKnow(IDS) && incomplete(this).length + differentEnds(this).length === 0;
+    await this.until('all replicas are in sync', isWhole, CALM_MS).catch((failure) => {
+      throw new Violation(`${failure.message}: ${[...incomplete(this), ...differentEnds(this)].join('; ')}`);
+    });
+  }
+
+  /** Stops the preferred leader of a partition, damages one of its segments, starts it and elects it. */
+  async damageOne(ledger: Ledger): Promise<void> {
+    const place = this.pick(existingPartitions(ledger));
+    if (place === undefined) return;
+    const { topic, partition } = place;
+    const { replicas } = imageOf(this.nodes[0]!).topicsByName.get(topic)!.partitions.get(partition)!;
+    const { broker, machine } = this.nodes.find(({ id }) => id === replicas[0])!;
+    await this.finish(broker.stop());
+    machine.kill();
+    const files = segmentFiles(machine.disk).filter((file) => file.partition === partitionName(place));
+    const file = this.chance(0.5) ? files[0] : this.pick(files);
+    // After a graceful shutdown, only the scrub or a reader finds a flipped byte; tier/bit-rot.test.ts covers those.
+    const damage = this.pick(DAMAGES.filter((each) => each !== 'flip a byte in'))!;
+    this.tell(`${machine.name}: ${damage} ${file?.path}`);
+    if (file !== undefined) await damageFile(machine.disk, file.path, damage);
+    await this.recover();
+    const body = { electionType: 0, topicPartitions: [{ topic, partitions: [partition] }], timeoutMs: 1000 };
+    await this.finish((await this.finish(this.newClient().any())).send(api.electLeaders, body));
+    await this.recover();
+  }
+
+  /** Checks that every replica of an uncompacted topic has all offsets, so that none depends on the leader's copy. */
+  async checkReplicas(ledger: Ledger): Promise<void> {
+    for (const { id, broker } of this.nodes) {
+      if (broker.problems().length > 0) throw new Violation(`unhealthy: broker ${id}: ${broker.problems()}`);
+      for (const place of existingPartitions(ledger).filter(({ topic }) => topic === 'plain')) {
+        const { log } = broker.replicas.get(place);
+        for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+          const read = log.read(offset, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+          const [batch] = batches(Buffer.concat((await this.finish(read)).records));
+          if (batch === undefined || batch.baseOffset > offset || batch.count === 0 || !batch.isValid()) {
+            throw new Violation(`incomplete replica: broker ${id} lacks ${partitionName(place)}:${offset}`);
+          }
+          offset = batch.nextOffset;
+        }
+      }
+    }
+  }
+}
+
+/** @param rounds each round has five seconds of faults, and then damages a file */
+export async function runStorageCluster(seed: number, rounds = 4): Promise<FaultCounts> {
+  const world = new StorageCluster(seed, [1, 1000]);
+  await world.boot(IDS, IDS, CLUSTER_SETTINGS);
+  const ledger = newLedger();
+  const client = world.newClient(CLIENT);
+  const workload = new Workload(world, ledger, () => client, IDS.length);
+  await world.finish(workload.begin());
+  let isCalm = true;
+  world.repeat([300, 2500], () => void (isCalm || world.trouble()));
+  const work = async (): Promise<void> => {
+    while (!isCalm) {
+      await workload.step().catch(async (failure) => {
+        if (!(failure instanceof KafkaError || failure instanceof ConnectionError)) throw failure;
+        world.tell(failure.message);
+        await world.sleep(100);
+      });
+    }
+  };
+  const check = async (): Promise<void> => {
+    await world.settled('the check ends', new Checker(world, ledger, world.newClient()).check(), CALM_MS);
+    await world.recover();
+    await world.checkReplicas(ledger);
+  };
+  for (let round = 0; round < rounds; round++) {
+    isCalm = false;
+    const working = work();
+    working.catch((failure) => world.fail(failure));
+    await world.run(5000);
+    isCalm = true;
+    await world.settled('the last operation ends', working, CALM_MS);
+    await world.recover();
+    await world.damageOne(ledger);
+    await check();
+  }
+  return { faults: { 'damaged files': rounds } };
+}

@@ -1,0 +1,239 @@
+/**
+ * Random operations that make a broker write every kind of file. When a storage bug is found, add the operation that
+ * would have found it to `Workload.step`.
+ */
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { deleteRecords } from '../../../src/admin/partitions.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
+import { throwIfFailed } from '../../../src/client/errors.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { groupByLeader } from '../../../src/client/offsets.ts';
+import { createTopic } from '../../../src/client/topics.ts';
+import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
+import * as api from '../../support/apis.ts';
+import type { World } from '../world.ts';
+import { existingPartitions, type Ledger, type PartitionLedger, type SentBatch, type SentRecord } from './ledger.ts';
+
+export const LOG_DIRS = ['/a', '/b'];
+export const GROUP = 'readers';
+
+/** Small files and short intervals, so that a few seconds include every periodic task. */
+export const STORAGE_SETTINGS = {
+  'log.dirs': LOG_DIRS.join(),
+  'log.cleaner.backoff.ms': '150',
+  'log.cleaner.dedupe.buffer.size': '1100000',
+  'log.cleaner.io.buffer.size': '4096',
+  'log.flush.offset.checkpoint.interval.ms': '700',
+  'replica.high.watermark.checkpoint.interval.ms': '400',
+  'log.retention.check.interval.ms': '300',
+  'log.segment.delete.delay.ms': '200',
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'log.roll.ms': '500',
+  'metadata.log.max.record.bytes.between.snapshots': '1500',
+  'internal.metadata.log.segment.bytes': '2000',
+  'metadata.max.retention.bytes': '3000',
+};
+
+const SMALL = { 'internal.segment.bytes': 400, 'index.interval.bytes': 100, 'min.cleanable.dirty.ratio': 0.01 };
+const TOPICS: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
+  plain: SMALL,
+  keyed: { ...SMALL, 'cleanup.policy': 'compact', 'delete.retention.ms': 300 },
+  aged: { ...SMALL, 'retention.bytes': 600, preallocate: 'true' },
+};
+const KEYS = 4;
+const FIRST_PRODUCER_ID = 1_000_000;
+
+export class Workload {
+  readonly #world: World;
+  readonly #ledger: Ledger;
+  readonly #client: () => Cluster;
+  readonly #replicationFactor: number;
+
+  constructor(world: World, ledger: Ledger, client: () => Cluster, replicationFactor: number) {
+    this.#world = world;
+    this.#ledger = ledger;
+    this.#client = client;
+    this.#replicationFactor = replicationFactor;
+  }
+
+  async begin(): Promise<void> {
+    for (const name of Object.keys(TOPICS)) await this.#create(name);
+  }
+
+  /** Performs one random operation. If it rejects, the ledger allows for either outcome. */
+  async step(): Promise<void> {
+    const world = this.#world;
+    for (const [name, { state }] of this.#ledger.topics) if (state !== 'exists') await this.#recreate(name);
+    const place = world.pick(existingPartitions(this.#ledger))!;
+    const operations = [
+      [8, 'produce', () => this.#produceSome(place)],
+      [2, 'transact', () => this.transact(world.chance(0.7))],
+      [2, 'commit', () => this.commit(place)],
+      [2, 'delete records', () => this.#deleteRecords(place)],
+      [2, 'move', () => this.#move(place)],
+      [2, 'change the cleanup policy', () => this.#changePolicy()],
+      [1, 're-create', () => this.commit(place).then(() => this.#recreate(place.topic))],
+      [2, 'idle', () => world.sleep(world.between([0, 500]))],
+    ] as const;
+    const [, name, run] = world.pick(operations.flatMap((each) => Array.from({ length: each[0] }, () => each)))!;
+    world.tell(`${name} (${partitionName(place)})`);
+    await run();
+  }
+
+  async produce(place: PartitionLedger): Promise<void> {
+    const last = place.lastBatch;
+    const mayContinue = last?.records[0]?.offset !== undefined;
+    const batch: SentBatch = {
+      producerId: mayContinue ? last.producerId : FIRST_PRODUCER_ID + ++this.#ledger.counter,
+      baseSequence: mayContinue ? last.baseSequence + last.records.length : 0,
+      records: Array.from({ length: this.#world.count(1, 3) }, () => this.#newRecord(place)),
+    };
+    place.lastBatch = batch;
+    const baseOffset = await sendBatch(this.#client(), place, batch);
+    for (const [at, record] of batch.records.entries()) record.offset = baseOffset + at;
+  }
+
+  async transact(isCommitted: boolean, transactionalId = 'writer'): Promise<void> {
+    const { transactions } = this.#ledger;
+    const id = transactions.push('aborted') - 1;
+    const abort = new Error('aborted by the workload');
+    const all = existingPartitions(this.#ledger);
+    const done = new TransactionalProducer(transactionalId).run(this.#client(), async (transaction) => {
+      for (const place of all.length === 0 ? [] : [this.#world.pick(all)!, this.#world.pick(all)!]) {
+        const record = this.#newRecord(place, id);
+        const { key, value, timestamp } = record;
+        const [outcome] = await transaction.send(place.topic, [{ partition: place.partition, key, value, timestamp }]);
+        if (outcome!.error !== null) throw outcome!.error;
+        record.offset = outcome!.offset;
+      }
+      if (!isCommitted) throw abort;
+      transactions[id] = 'unknown';
+    });
+    await done.catch((failure) => {
+      if (failure !== abort) throw failure;
+    });
+    if (isCommitted) transactions[id] = 'committed';
+  }
+
+  async commit(place: PartitionLedger): Promise<void> {
+    const offset = ++this.#ledger.counter;
+    place.commits.push(offset);
+    place.everCommitted.push(offset);
+    await commitOffsets(this.#client(), GROUP, [{ topic: place.topic, partition: place.partition, offset }]);
+    place.commits = [offset];
+  }
+
+  async #produceSome(place: PartitionLedger): Promise<void> {
+    for (let left = this.#world.count(1, 5); left > 0; left--) await this.produce(place);
+  }
+
+  #newRecord({ topic, records }: PartitionLedger, transaction?: number): SentRecord {
+    const world = this.#world;
+    const id = ++this.#ledger.counter;
+    const isTombstone = topic === 'keyed' && transaction === undefined && world.chance(0.1);
+    const record = {
+      // Some keys are never overwritten, so that compaction leaves something in old segments.
+      key: world.chance(0.2) ? `unique ${id}` : `key ${world.count(1, KEYS)}`,
+      value: isTombstone ? null : `value ${id} ${'x'.repeat(world.count(0, 40))}`,
+      timestamp: 1_700_000_000_000 + id,
+      ...(transaction !== undefined && { transaction }),
+    };
+    records.push(record);
+    return record;
+  }
+
+  async #create(name: string): Promise<void> {
+    const configs = TOPICS[name]!;
+    const numPartitions = name === 'plain' ? 2 : 1;
+    const topic = {
+      state: 'changing' as const,
+      wasCompacted: name === 'keyed',
+      hasRetention: name === 'aged',
+      partitions: Array.from({ length: numPartitions }, (_, partition) => ({
+        ...{ topic: name, partition, records: [], deletedBefore: 0, mayStartAt: 0 },
+        ...{ commits: [-1], everCommitted: [] },
+      })),
+    };
+    this.#ledger.topics.set(name, topic);
+    const replicationFactor = this.#replicationFactor;
+    const created = await createTopic(this.#client(), { name, numPartitions, replicationFactor, configs });
+    throwIfFailed(created);
+    this.#ledger.topics.set(name, { ...topic, state: 'exists', topicId: created.topicId });
+  }
+
+  async #recreate(name: string): Promise<void> {
+    const topic = this.#ledger.topics.get(name)!;
+    const client = this.#client();
+    // Delete by ID, so that a delayed request cannot hit the next topic with this name.
+    const topicId = topic.topicId ?? (await client.metadata([name])).topics[0]!.topicId;
+    topic.state = 'changing';
+    for (const { records } of topic.partitions) {
+      for (const { offset, timestamp } of records) if (offset === undefined) this.#ledger.strays.add(timestamp);
+    }
+    const body = { topics: [{ name: null, topicId }], timeoutMs: 5000 };
+    const [response] = (await (await client.any()).send(api.deleteTopics, body)).responses;
+    const isGone = response!.errorCode === ErrorCode.UNKNOWN_TOPIC_ID;
+    if (!isGone && response!.errorCode !== ErrorCode.INVALID_REQUEST) throwIfFailed(response!);
+    topic.state = 'deleted';
+    await this.#create(name);
+  }
+
+  async #deleteRecords(place: PartitionLedger): Promise<void> {
+    // Kafka refuses DeleteRecords for compacted topics.
+    const offset = place.topic === 'keyed' ? undefined : this.#world.pick(place.records)?.offset;
+    if (offset === undefined) return;
+    place.mayStartAt = Math.max(place.mayStartAt, offset);
+    await deleteRecords(this.#client(), [place], offset);
+    place.deletedBefore = Math.max(place.deletedBefore, offset);
+  }
+
+  async #move({ topic: name, partition }: PartitionLedger): Promise<void> {
+    const client = this.#client();
+    const { nodeId } = this.#world.pick((await client.metadata([])).brokers)!;
+    const dirs = [{ path: this.#world.pick(LOG_DIRS)!, topics: [{ name, partitions: [partition] }] }];
+    await (await client.broker(nodeId)).send(api.alterReplicaLogDirs, { dirs });
+  }
+
+  /** Switches compaction off and on while there is something to compact, so that a change can interrupt it. */
+  async #changePolicy(): Promise<void> {
+    const world = this.#world;
+    const set = (value: string) =>
+      alterConfigs(this.#client(), { type: ConfigResourceType.TOPIC, name: 'keyed' }, [
+        { name: 'cleanup.policy', value, configOperation: AlterConfigOp.SET },
+      ]);
+    await this.#produceSome(this.#ledger.topics.get('keyed')!.partitions[0]!);
+    for (let left = world.count(2, 7); left > 0; left--) {
+      await set(left % 2 === 0 ? 'compact' : 'delete');
+      await world.sleep(world.between([0, 60]));
+    }
+    if (world.chance(0.6)) await set('compact');
+  }
+}
+
+/** Produces a batch with acks=all, and returns its base offset. Retries are idempotent. */
+export function sendBatch(client: Cluster, place: TopicPartition, batch: SentBatch): Promise<number> {
+  const { producerId, baseSequence } = batch;
+  const contents = batch.records.map(({ key, value, timestamp }) => ({
+    ...{ timestamp, key: Buffer.from(key) },
+    value: value === null ? null : Buffer.from(value),
+  }));
+  return client.retrying(async () => {
+    const { byLeader, leaderless } = await groupByLeader(client, [place]);
+    for (const error of leaderless.values()) throw error;
+    const records = buildBatch(contents, { producerId, producerEpoch: 0, baseSequence });
+    const topicData = [{ name: place.topic, partitionData: [{ index: place.partition, records }] }];
+    const body = { acks: -1, timeoutMs: 5000, topicData };
+    const { responses } = await client.toLeader([...byLeader.keys()][0]!, [place], api.produce, body, {
+      maxVersion: 12,
+    });
+    const response = responses[0]!.partitionResponses[0]!;
+    if (response.errorCode !== ErrorCode.NONE) await client.metadata([place.topic]);
+    throwIfFailed(response, `Produce to ${partitionName(place)}`);
+    return response.baseOffset;
+  });
+}
