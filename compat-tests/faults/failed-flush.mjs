@@ -21,7 +21,10 @@ writeFileSync(image, '');
 truncateSync(image, 512 * 1024 ** 2);
 run('mkfs.ext4', ['-q', '-m', '0', '-b', '4096', '-E', 'nodiscard', image]);
 // Allocate the first block group, whose metadata must stay writable, and the journal.
-const journal = String(run('debugfs', ['-R', 'blocks <8>', image])).trim().split(/\s+/).map(Number);
+const journal = String(run('debugfs', ['-R', 'blocks <8>', image]))
+  .trim()
+  .split(/\s+/)
+  .map(Number);
 run('fallocate', ['--length', '16MiB', image]);
 run('fallocate', ['--offset', String(journal[0] * 4096), '--length', String(journal.length * 4096), image]);
 const mount = () => run('mount', ['-t', 'ext4', '-o', 'loop,noinit_itable', image, thin]);

@@ -43,7 +43,9 @@ export async function moveAcrossFailedFlush(
   broker = await start([from, to]);
   let read = 0;
   for (let count = 1; count > 0; read += count) {
-    const [fetched] = await broker.localClient().fetch({ partitions: [{ topic: 'orders', partition: 0, offset: read }] });
+    const [fetched] = await broker
+      .localClient()
+      .fetch({ partitions: [{ topic: 'orders', partition: 0, offset: read }] });
     count = fetched!.messages.length;
   }
   await broker.stop();

@@ -141,6 +141,8 @@ export class MetadataNode {
     const { clusterId, directoryIds } = await openDataDirectories({ ...options, controllerEndpoint: endpoint });
     const directory = join(metadataLogDir, METADATA_DIRECTORY);
     await fs.makeDirectory(directory);
+    // The directory must be durable before a vote is stored in it.
+    await fs.syncDirectory(metadataLogDir);
     const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
     const snapshots = await SnapshotFiles.open(fs, directory, random);
     let staticVoters = quorum?.staticVoters ?? [];

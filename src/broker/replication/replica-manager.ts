@@ -339,9 +339,12 @@ export class ReplicaManager {
    */
   #hadLog(topic: string, topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
-    const { isr, elr, lastKnownElr } = atStart ?? registration;
+    const { isr, elr, lastKnownElr, partitionEpoch } = atStart ?? registration;
     if ([...isr, ...elr, ...lastKnownElr].some((replica) => replica !== this.#localBrokerId)) return false;
     if (this.#logs.isListed({ topic, partition: registration.partition }, topicId)) return true;
+    // Without the ELR feature, the last replica stays in the ISR, and its empty log would be elected without being
+    // compared with those of the replicas that left it.
+    if (registration.replicas.length > 1 && registration.isr.length > 0 && partitionEpoch > 0) return true;
     // A directory that is offline or absent cannot be asked, so the log may be there.
     const directories = this.#logs.directories();
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;

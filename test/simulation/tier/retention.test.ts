@@ -46,11 +46,9 @@ it('DeleteRecords deletes whole remote segments, and the log start offset surviv
   await world.run(1000);
   expect(world.stored()).toEqual([4, 8]);
   expect(await world.offset(1)).toBe(6);
-  // The checkpoint has not been written yet, so the log starts at the first record still in the store.
   world.crash(world.machines[0]!, false);
   await world.run(MINUTE_MS);
-  expect(await world.offset(EARLIEST_TIMESTAMP)).toBe(4);
-  await world.within(deleteRecords(world.client, [{ topic: TOPIC, partition: 0 }], 6));
+  expect(await world.offset(EARLIEST_TIMESTAMP)).toBe(6);
   world.restart(world.leader());
   await world.run(MINUTE_MS);
   expect(await world.readAll()).toEqual(new Map([...world.written[0]!].slice(6)));

@@ -12,7 +12,13 @@ import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import type { Voters } from '../../raft/logged-batch.ts';
 import type { VoterEndpoint } from '../../raft/messages.ts';
-import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
+import {
+  DirectoryError,
+  type MetaProperties,
+  readMetaProperties,
+  syncParents,
+  writeMetaProperties,
+} from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
@@ -84,6 +90,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   const keepId = async (): Promise<string> => {
     const path = join(metadataLogDir, NEW_DIRECTORY_ID);
     newId = fs.startup.readFile(path)?.toString() ?? randomUuid(options.random);
+    await syncParents(fs, metadataLogDir);
     await fs.replaceFile(path, newId);
     return newId;
   };
