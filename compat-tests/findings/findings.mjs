@@ -4,6 +4,7 @@
  *
  *   --libraries kafkajs,java   default: all three
  *   --only latest,restart      the names in mistakes.mjs, and `restart`
+ *   --parallel 5               how many mistakes run at a time
  *   --short                    a few mistakes per library
  */
 import assert from 'node:assert/strict';
@@ -31,7 +32,12 @@ const SHORT = {
 const QUIET_MS = 15_000;
 
 const { values: flags } = parseArgs({
-  options: { libraries: { type: 'string' }, only: { type: 'string' }, short: { type: 'boolean' } },
+  options: {
+    libraries: { type: 'string' },
+    only: { type: 'string' },
+    short: { type: 'boolean' },
+    parallel: { type: 'string', default: '5' },
+  },
 });
 const directory = mkdtempSync(join(tmpdir(), 'samsa-findings-'));
 const ca = join(directory, 'ca.pem');
@@ -118,10 +124,19 @@ async function startBroker() {
 }
 
 /** What a scenario can do. See mistakes.mjs. */
-function contextOf({ addresses, admin, producer, http }, actorsOf, { name, library, protocol, isMistake }) {
+function contextOf(
+  { addresses, admin, producer, http },
+  actorsOf,
+  { name, library, protocol, isMistake },
+  started = [],
+) {
   let clients = 0;
-  const start = (command, by = library) =>
-    actorsOf[by].start({ id: `${name}-${'abcdef'[clients++]}`, address: addresses.PLAINTEXT, ...command });
+  const start = (command, by = library) => {
+    started.push(
+      actorsOf[by].start({ id: `${name}-${'abcdef'[clients++]}`, address: addresses.PLAINTEXT, ...command }),
+    );
+    return started.at(-1);
+  };
   return {
     name,
     library,
@@ -131,7 +146,11 @@ function contextOf({ addresses, admin, producer, http }, actorsOf, { name, libra
     ca,
     topic: (numPartitions = 1, topic = name, configs = {}) => {
       const configEntries = Object.entries(configs).map(([config, value]) => ({ name: config, value }));
-      return admin.createTopics({ waitForLeaders: false, timeout: WAIT_MS, topics: [{ topic, numPartitions, configEntries }] });
+      return admin.createTopics({
+        waitForLeaders: false,
+        timeout: WAIT_MS,
+        topics: [{ topic, numPartitions, configEntries }],
+      });
     },
     seed: (values, topic = name) => producer.send({ topic, messages: values.map((value) => ({ value })) }),
     consume: (options) => start({ do: 'consume', group: name, topics: name, protocol, ...options }),
@@ -139,7 +158,9 @@ function contextOf({ addresses, admin, producer, http }, actorsOf, { name, libra
     async register(subject) {
       const headers = { 'content-type': 'application/json' };
       const body = JSON.stringify({ schema: '"string"' });
-      return (await http(`/subjects/${subject}/versions`, { method: 'POST', headers, body })).id;
+      // The registry responds with an error while it is creating its topic.
+      const register = async () => (await http(`/subjects/${subject}/versions`, { method: 'POST', headers, body })).id;
+      return until(`the subject ${subject}`, register, WAIT_MS);
     },
     async stable(size, group = name) {
       const isStable = async () => {
@@ -171,8 +192,9 @@ async function runMistake(library, protocol, title, [wrong, right], actorsOf) {
   const what = `${library}${mistake.isGroup ? ` (${protocol})` : ''}: ${title}`;
   // The names differ enough not to be typos of each other.
   const nameOf = (isMistake) => `${isMistake ? 'wrong' : 'corrected'}.${protocol}.${title}.${title}`;
+  const started = [];
   const run = (broker, isMistake) =>
-    mistake.run(contextOf(broker, actorsOf, { name: nameOf(isMistake), library, protocol, isMistake }));
+    mistake.run(contextOf(broker, actorsOf, { name: nameOf(isMistake), library, protocol, isMistake }, started));
   const about = (broker, isMistake) =>
     broker.logged().filter(({ msg }) => msg.includes(nameOf(isMistake)) || (mistake.isAnonymous && says.test(msg)));
   await Promise.all([
@@ -199,6 +221,8 @@ async function runMistake(library, protocol, title, [wrong, right], actorsOf) {
       );
     }),
   ]);
+  // A client that cannot connect may never stop. Its process is killed later.
+  for (const actor of started) actor.stop().catch(() => {});
 }
 
 async function runRestart(library, protocol, broker) {
@@ -251,12 +275,12 @@ async function runLibrary(library, brokers) {
   const runs = titles.flatMap((title) =>
     (MISTAKES[title].isGroup ? protocols : ['classic']).map((protocol) => ({ title, protocol })),
   );
-  // Starting them all at once would keep a small machine busy for longer than a session timeout.
-  await Promise.all(
-    runs.map(({ title, protocol }, at) =>
-      sleep(at * 700).then(() => runMistake(library, protocol, title, brokers, actorsOf)),
-    ),
-  );
+  const waiting = [...runs];
+  const work = async () => {
+    for (let run = waiting.shift(); run !== undefined; run = waiting.shift())
+      await runMistake(library, run.protocol, run.title, brokers, actorsOf);
+  };
+  await Promise.all(Array.from({ length: Number(flags.parallel) }, work));
   await check(`${library}: the corrected applications caused no finding at all`, () =>
     assert.deepEqual(
       brokers[1].logged().map(({ msg }) => msg),

@@ -6,7 +6,6 @@
  * - `says`: text that the finding must contain, by library if it differs
  * - `isGroup`: whether it runs in both group protocols
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 
 const FOREVER = 1_000_000;
 
@@ -185,11 +184,6 @@ export const MISTAKES = {
       await seed(Array.from({ length: 3000 }, String));
       const consumer = consume({ commit: isMistake ? 'record' : 'batch', workMs: isMistake ? 4 : 0 });
       await consumer.when('record', isMistake ? 200 : 3000);
-      // The rate is measured over five seconds.
-      if (isMistake)
-        void sleep(12_000)
-          .then(consumer.stop)
-          .catch(() => {});
     },
   },
   // TLS fails before a client has sent its ID.

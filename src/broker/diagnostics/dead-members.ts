@@ -44,8 +44,14 @@ export class DeadMembers {
     const timer = clock.after(GRACE_MS + 10, () => {
       this.#timers.delete(timer);
       const joinedMs = this.#joinedMs.get(member.group) ?? Number.NEGATIVE_INFINITY;
-      // Its own join does not count.
-      if (joinedMs > member.progressMs && clock.monotonic() - joinedMs < WAITING_MS) this.#removeIfDead(member);
+      const isRecent = (atMs: number): boolean => clock.monotonic() - atMs < WAITING_MS;
+      // Its own join does not count. Some reloaders start the successor first, which has then already joined.
+      const hasSuccessor =
+        (joinedMs > member.progressMs && isRecent(joinedMs)) ||
+        [...member.group.members.values()].some(
+          (other) => other.end === null && other.joinedMs > member.joinedMs && isRecent(other.joinedMs),
+        );
+      if (hasSuccessor) this.#removeIfDead(member);
     });
     this.#timers.add(timer);
   }

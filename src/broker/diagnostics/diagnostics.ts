@@ -4,6 +4,8 @@
  */
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import type { ApplicationFinding, ConnectedClient } from '../../../protocol/diagnostics.ts';
+import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
 import { DESCRIBE_CONFIGS, type describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
@@ -14,7 +16,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ConfigEntry } from '../config/describe.ts';
 import type { ObservedRequest, RequestObserver } from '../dispatch/observation.ts';
 import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
-import { senderOf } from './collectors/clients.ts';
+import { isLocal, senderOf } from './collectors/clients.ts';
 import { Collectors } from './collectors/collectors.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
@@ -82,6 +84,7 @@ export class Diagnostics implements RequestObserver {
 
   received(observed: ObservedRequest): void {
     if (this.#tracer.isOn) this.#tracer.received(observed);
+    if (observed.is(PRODUCE) || observed.is(FETCH)) return;
     const { request } = observed;
     if (!('memberId' in request && 'groupId' in request) || typeof request.groupId !== 'string') return;
     if (!this.#isFromApplication(observed)) return;
@@ -93,11 +96,12 @@ export class Diagnostics implements RequestObserver {
   }
 
   completed(observed: ObservedRequest): void {
-    if (!this.#isFromApplication(observed) || observed.is(ENVELOPE)) return;
+    const link = this.#collectors.clients.known(observed);
+    if ((link === undefined && !this.#isFromApplication(observed)) || observed.is(ENVELOPE)) return;
     if (observed.is(DESCRIBE_CONFIGS) && queryIn(observed.request) !== undefined) return;
     const nowMs = this.#ports.clock.monotonic();
     if (this.#tracer.isOn) this.#tracer.completed(observed, nowMs);
-    this.#collectors.completed(observed, nowMs);
+    this.#collectors.completed(observed, link, nowMs);
     if (this.#isWatching) this.#watch(nowMs);
   }
 
@@ -105,7 +109,7 @@ export class Diagnostics implements RequestObserver {
     let isApplication = this.#isApplication.get(context.session);
     if (isApplication === undefined) {
       const { clientId, listenerName } = context;
-      isApplication = connection.id.startsWith('local-')
+      isApplication = isLocal(connection)
         ? !OWN_CLIENT_ID.test(clientId)
         : !(listenerName === this.#ports.config.interBrokerListenerName && NODE_CLIENT_ID.test(clientId));
       this.#isApplication.set(context.session, isApplication);

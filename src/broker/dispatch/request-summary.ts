@@ -4,7 +4,7 @@
  */
 import { CoordinatorType } from '../../../protocol/constants.ts';
 import type { PartitionSummary, RequestSummary } from '../../../protocol/diagnostics.ts';
-import { ErrorCode, type ErrorName, errorName } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -138,10 +138,17 @@ export class SummaryBuilder {
       if (batch?.magic === 2) summary.records += Math.max(0, batch.count);
       return;
     }
-    for (const batch of batches(part)) {
-      summary.offset ??= batch.baseOffset;
-      summary.endOffset = batch.nextOffset;
-      if (!batch.isControl) summary.records += batch.count;
+    try {
+      for (const batch of batches(part)) {
+        // Counting the records of an older format would need decompression.
+        if (batch.magic < 2) continue;
+        summary.offset ??= batch.baseOffset;
+        summary.endOffset = batch.nextOffset;
+        if (!batch.isControl) summary.records += batch.count;
+      }
+    } catch (failure) {
+      // A corrupt batch ends the count. Whoever receives it reports it.
+      if (!(failure instanceof KafkaError)) throw failure;
     }
   }
 

@@ -85,6 +85,10 @@ export interface Link {
   requests: number;
   /** Whether it has produced or fetched. */
   hasWorked: boolean;
+  /** The name or ID of the one topic that it keeps producing to, if any. */
+  steadyTopic: string | null;
+  /** Whether it belongs to an in-process client, such as the HTTP API. */
+  readonly isLocal: boolean;
   isClosed: boolean;
   readonly unsubscribe: () => void;
 }
@@ -99,11 +103,16 @@ export class ClientTable {
     this.#onClosed = onClosed;
   }
 
+  /** Returns the link of a connection whose client ID and principal are as in its previous request. */
+  known({ connection, context }: ObservedRequest): Link | undefined {
+    const link = this.#links.get(connection);
+    return link?.clientId === context.clientId && link.principal === context.principal ? link : undefined;
+  }
+
   /** Returns undefined for a connection that closed before its first request completed. */
   linkOf({ connection, context }: ObservedRequest, nowMs: number): Link | undefined {
     const known = this.#links.get(connection);
     const { clientId, principal, session } = context;
-    if (known?.clientId === clientId && known.principal === principal) return known;
     if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal))
       return known;
     if (known !== undefined) this.#close(known);
@@ -126,6 +135,8 @@ export class ClientTable {
       groupId: null,
       requests: 0,
       hasWorked: false,
+      steadyTopic: null,
+      isLocal: isLocal(connection),
       isClosed: false,
       unsubscribe,
     };
@@ -173,10 +184,14 @@ export class ClientTable {
     this.#departed.clear();
     for (const client of this.#connected.values()) {
       for (const list of [client.produces, client.consumes, client.groups]) list.clear();
-      for (const link of client.links) link.groupId = null;
+      for (const link of client.links) [link.groupId, link.steadyTopic] = [null, null];
       client.errors = [];
     }
   }
+}
+
+export function isLocal({ id }: Connection): boolean {
+  return id.startsWith('local-');
 }
 
 /** @param address the IP address in Java's format, with or without a leading slash */

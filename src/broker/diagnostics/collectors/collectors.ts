@@ -57,19 +57,20 @@ export class Collectors {
     if (link !== undefined) this.members.received(groupId, link, nowMs);
   }
 
-  completed(observed: ObservedRequest, nowMs: number): void {
-    if (observed.context.session.sasl?.isComplete === false) {
+  /** @param known the result of `clients.known` */
+  completed(observed: ObservedRequest, known: Link | undefined, nowMs: number): void {
+    if (known === undefined && observed.context.session.sasl?.isComplete === false) {
       this.#authenticating(observed);
       return;
     }
-    const link = this.clients.linkOf(observed, nowMs);
+    const link = known ?? this.clients.linkOf(observed, nowMs);
     if (link === undefined) return;
     const { client } = link;
     client.requested(nowMs);
     const isFirst = link.requests++ === 0;
     if (isFirst) this.#connected(observed, link);
     // In-process clients, such as the HTTP API, get their errors directly and are listed only.
-    if (observed.connection.id.startsWith('local-')) {
+    if (link.isLocal) {
       if (isFirst || observed.is(PRODUCE)) this.#list(observed, link);
     } else if (observed.is(PRODUCE)) {
       if (!link.hasWorked) this.#worked(link);

@@ -216,6 +216,8 @@ export class MemberCollector {
       const key = startKey(member.group.groupId, partition);
       const offset = partition.offset ?? -1;
       const earlier = this.#starts.get(key);
+      // kafkajs recovers from OFFSET_OUT_OF_RANGE by committing a negative offset and looking it up again.
+      if (earlier?.member === member && earlier.offset >= 0 && offset < 0) continue;
       let [rejoins, restarts] = [0, 0];
       if (earlier?.offset === offset) {
         const { end } = earlier.member;

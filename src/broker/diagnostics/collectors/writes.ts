@@ -78,8 +78,10 @@ export class WriteCollector {
 
   /** Returns whether the response has an error. */
   produced({ request, response, outcome }: ExchangeOf<typeof PRODUCE>, link: Link, nowMs: number): boolean {
-    const producer = this.#producerOf(link);
     const { topicData, transactionalId } = request;
+    // This is the usual path of a production broker.
+    if (transactionalId === null && outcome === 'completed' && isRoutine(topicData, response, link)) return false;
+    const producer = this.#producerOf(link);
     let hasError = false;
     for (let at = 0; at < topicData.length; at++) {
       const { name, topicId, partitionData } = topicData[at]!;
@@ -91,7 +93,6 @@ export class WriteCollector {
         hasError ||= isFailed;
         if (topic === undefined) continue;
         if (!isFailed && index === 0) link.client.uses(link.client.produces, topic);
-        // This is the usual path of a production broker.
         if (!isFailed && producer.onlyTopic === null && transactionalId === null && this.#onBatch === undefined)
           continue;
         const { records, index: partitionIndex } = partitionData[index]!;
@@ -103,6 +104,8 @@ export class WriteCollector {
           this.#rejected(records, partition, result, link, nowMs);
           continue;
         }
+        // Restores and mirrors send copies of old batches, with a reserved transactional ID.
+        if (transactionalId !== null && !batch.isTransactional) continue;
         producer.onlyTopic = producer.onlyTopic === undefined && batch.count === 1 ? topic : null;
         if (batch.isTransactional && transactionalId !== null) {
           if (this.#writers.get(batch.producerId)?.producer !== producer)
@@ -112,6 +115,8 @@ export class WriteCollector {
         this.#onBatch?.(batch, partition, result?.baseOffset ?? -1, link, nowMs);
       }
     }
+    const isSteady = !hasError && producer.onlyTopic === null && this.#onBatch === undefined && topicData.length === 1;
+    link.steadyTopic = isSteady ? topicData[0]!.name || topicData[0]!.topicId : null;
     return hasError;
   }
 
@@ -142,9 +147,11 @@ export class WriteCollector {
 
   initialized({ request, response }: ExchangeOf<typeof INIT_PRODUCER_ID>, link: Link): void {
     const { transactionalId } = request;
-    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS || response?.errorCode) return;
+    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return;
+    // CONCURRENT_TRANSACTIONS means that the open transaction is being aborted, which already fences its producer.
+    if (response?.errorCode && response.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) return;
     const [producer, earlier] = [this.#producerOf(link), this.#owners.get(transactionalId)?.producer];
-    this.#owners.set(transactionalId, { producer, tookOver: earlier !== producer && earlier?.isConnected === true });
+    if (earlier !== producer) this.#owners.set(transactionalId, { producer, tookOver: earlier?.isConnected === true });
   }
 
   /** Call this for each request that fails. */
@@ -202,4 +209,16 @@ export class WriteCollector {
     this.#owners.clear();
     this.#writers.clear();
   }
+}
+
+/** Whether a request has only added more records to the topic that its connection has been writing to. */
+function isRoutine(
+  topicData: ExchangeOf<typeof PRODUCE>['request']['topicData'],
+  response: ExchangeOf<typeof PRODUCE>['response'],
+  { steadyTopic }: Link,
+): boolean {
+  if (topicData.length !== 1 || (topicData[0]!.name || topicData[0]!.topicId) !== steadyTopic) return false;
+  const results = response?.responses?.[0]?.partitionResponses ?? [];
+  for (let at = 0; at < results.length; at++) if (results[at]!.errorCode) return false;
+  return true;
 }

@@ -1,23 +1,24 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
-import { type GroupView, RECENT_MS } from '../evidence.ts';
+import type { GroupView } from '../evidence.ts';
 import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detector, found } from './detector.ts';
 
 const MIN_REBALANCES = 4;
 /** Instances live longer than this between rolling restarts. */
-const SHORT_LIFE_MS = 10_000;
+const SHORT_LIFE_MS = 20_000;
+const WINDOW_MS = 120_000;
 
 /** One client keeps making a group rebalance, by joining and leaving or by switching its subscription. */
 export const rebalanceLoop: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) => {
     const { groupId, history } = group;
     const common = { code: 'rebalance-loop', status: 'warning', groupId } as const;
-    const flapping = mostOften(history.flaps.filter(({ atMs }) => nowMs - atMs < RECENT_MS));
+    const flapping = mostOften(history.flaps.filter(({ atMs }) => nowMs - atMs < WINDOW_MS));
     if (flapping !== undefined) {
       const { client } = flapping[0]!;
       return found(client, {
         ...common,
-        text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription back and forth ${flapping.length} times within a minute.`,
+        text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription back and forth ${flapping.length} times within two minutes.`,
         advice: 'Subscribe once, to all topics. To stop reading a topic for a while, pause its partitions.',
       });
     }
@@ -26,7 +27,7 @@ export const rebalanceLoop: Detector = ({ groups, nowMs }) =>
     const { client } = visits[0]!;
     return found(client, {
       ...common,
-      text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${visits.length} times within a minute. Each rebalance interrupts the other members.`,
+      text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${visits.length} times within two minutes. Each rebalance interrupts the other members.`,
       advice: `Check whether it is crashing. Otherwise, keep one consumer open instead of creating a new one for each task, or give it its own ${termsOf(client).groupId}.`,
     });
   });
@@ -39,7 +40,7 @@ function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {
   );
   const short = memberships.filter(
     ({ joinedMs, endedMs }) =>
-      endedMs !== null && joinedMs > stayedSinceMs && endedMs - joinedMs < SHORT_LIFE_MS && nowMs - endedMs < RECENT_MS,
+      endedMs !== null && joinedMs > stayedSinceMs && endedMs - joinedMs < SHORT_LIFE_MS && nowMs - endedMs < WINDOW_MS,
   );
   // Instances that came and went together were one scaling event.
   const consecutive = short
