@@ -68,6 +68,7 @@ export async function startActors(library) {
       const handle = {
         count: (event) => count(id, event) - before.get(event),
         when: (event, times = 1) => when(id, event, before.get(event) + times),
+        lastError: () => errors.get(id),
         stop() {
           send({ do: 'stop', id });
           return handle.when('done');

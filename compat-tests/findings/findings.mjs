@@ -26,7 +26,7 @@ import { MISTAKES } from './mistakes.mjs';
 const SHORT = {
   kafkajs: ['latest', 'retrying', 'shared-group', 'without-sasl'],
   librdkafka: ['typo', 'uncommitted', 'hashes', 'huge', 'restart'],
-  java: ['slow', 'twins'],
+  java: ['slow', 'crashing'],
 };
 /** How long the twins keep running after their work: longer than any detector waits. */
 const QUIET_MS = 15_000;
@@ -153,7 +153,7 @@ function contextOf(
       });
     },
     seed: (values, topic = name) => producer.send({ topic, messages: values.map((value) => ({ value })) }),
-    consume: (options) => start({ do: 'consume', group: name, topics: name, protocol, ...options }),
+    consume: (options) => start({ do: 'consume', group: name, topics: name, protocol, commit: 'batch', ...options }),
     produce: (options, by) => start({ do: 'produce', topic: name, ...options }, by),
     async register(subject) {
       const headers = { 'content-type': 'application/json' };
@@ -205,7 +205,9 @@ async function runMistake(library, protocol, title, [wrong, right], actorsOf) {
         await sleep(250);
         return about(wrong, true).find((line) => line.code === code && says.test(line.msg));
       };
-      const line = await until(code, isNamed, WAIT_MS / 2).catch(() => assert.fail(JSON.stringify(about(wrong, true))));
+      const line = await until(code, isNamed, WAIT_MS / 2).catch(() =>
+        assert.fail(JSON.stringify({ logged: about(wrong, true), errors: started.map((actor) => actor.lastError()) })),
+      );
       assert.deepEqual(
         about(wrong, true).filter((other) => other.code !== undefined && other.code !== code),
         [],
@@ -252,7 +254,11 @@ async function runRestart(library, protocol, broker) {
   await check(
     `${library} (${protocol}): after kill -9, the successor does not wait for the session timeout`,
     async () => {
-      // Let it send a heartbeat on its new connection.
+      // Load the successor's code first, so that the time below is the broker's.
+      const warming = second.consume({ id: 'warm-up', group: `warm-up.${protocol}` });
+      await warming.when('record');
+      await warming.stop();
+      // Let the first consumer send a heartbeat on its new connection.
       await sleep(3500);
       await processes[0].kill();
       await second.seed(['c']);

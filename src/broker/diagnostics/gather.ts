@@ -54,6 +54,8 @@ export class Gatherer {
   async gather(isUrgent: boolean): Promise<Evidence> {
     const { clock, image } = this.#ports;
     const { clients, incidents: recorded, lookups, members, samples, schemas } = this.#collectors;
+    // Take the time first. On a busy broker, a state would otherwise seem to have lasted until after it was read.
+    const nowMs = clock.monotonic();
     const described = await this.#describeGroups();
     const subscribed = new Set(described.flatMap((group) => group.members.flatMap(({ topics }) => topics ?? [])));
     const sampled = new Set(samples.keys(clock.monotonic()).map(({ topic }) => topic));
@@ -95,7 +97,6 @@ export class Gatherer {
       });
       await waitAtMost(clock, PEER_TIMEOUT_MS, reading);
     }
-    const nowMs = clock.monotonic();
     return {
       nowMs,
       settleMs: isUrgent ? 0 : SETTLE_MS,

@@ -156,9 +156,11 @@ export class WriteCollector {
 
   /** Call this for each request that fails. */
   failed({ transactionalId, error }: RequestSummary, link: Link, atMs: number): void {
-    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS || !FENCED.has(error)) return;
+    if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return;
     const owner = this.#owners.peek(transactionalId);
     const by = owner?.tookOver && owner.producer !== this.#producerOf(link) ? owner.producer.client : null;
+    // A commit that arrives just after the successor has aborted the transaction looks like a wrong retry.
+    if (!FENCED.has(error) && !(error === 'INVALID_TXN_STATE' && by !== null)) return;
     this.#incidents.add(transactionalId, { kind: 'fenced', client: link.client.sender, transactionalId, by, atMs });
   }
 
