@@ -1,16 +1,14 @@
 /** Opens the broker's logs and creates the replica manager. */
+
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import { dataSafetyFindings } from '../health/data-safety.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
-import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
-import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
-import { DirectoryId, type MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LogDirs } from '../peers/log-dirs.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { LogDirMoves } from '../replication/log-dir-moves.ts';
+import { handReplicasOver, lacksEligibleLog } from '../replication/replica-handover.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import type { ClusterMember } from './open-metadata.ts';
 
@@ -133,20 +131,6 @@ export async function openStorage(
   return { logs, replicas, moves, logDirs, onlineDirs };
 }
 
-/**
- * Whether this broker is missing the log of a partition for which the controller believes it has all committed records.
- * A log that ends in a corrupt leader epoch also counts, because it cannot be repaired while the replica is eligible.
- */
-function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
-  return [...topicsByName.values()].some(({ name: topic, partitions }) =>
-    [...partitions.values()].some(({ partition, isr, elr, leaderEpoch }) => {
-      if (!isr.includes(nodeId) && !elr.includes(nodeId)) return false;
-      const log = logs.get({ topic, partition });
-      return log === undefined || log.plausibleEndOffset(leaderEpoch) < log.logEndOffset;
-    }),
-  );
-}
-
 function openLogs(
   { config, view, loggers, fs, clock, expiryClock, random, executor, buffers, diskSpaces }: BrokerPorts,
   metadata: MetadataNode,
@@ -185,62 +169,4 @@ function openLogs(
       return registration?.directories[registration.replicas.indexOf(config.nodeId)];
     },
   });
-}
-
-// Hands over partitions that this broker should not lead, because their disk is nearly full or their log has failed or
-// lost records. These replicas are reported to the controller as offline (KIP-858), so that another replica
-// becomes leader, and are brought back online afterwards. A replica that lost records refetches them from the new
-// leader. A partition with no other in-sync replica stays on this broker, so that it can still be read and deleted.
-
-interface ReplicaHandoverOptions {
-  readonly nodeId: number;
-  readonly image: () => MetadataImage;
-  readonly logs: Pick<LogManager, 'all' | 'directoryId' | 'directories'>;
-  /** Records the replicas' directory assignments in the metadata. */
-  readonly assign: (assignments: readonly ReplicaAssignment[]) => Promise<unknown>;
-  readonly logger: Logger;
-}
-
-/**
- * Hands the partitions of affected replicas over to other brokers where possible, and brings replicas that have
- * recovered back online.
- */
-async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverOptions): Promise<void> {
-  const assignments = changedAssignments(options);
-  if (assignments.length === 0) return;
-  await assign(assignments);
-  const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
-  const replicas = { handedOver, back: assignments.length - handedOver };
-  logger.warn(
-    replicas,
-    'took replicas offline because of full disks or damaged logs, or brought such replicas back online',
-  );
-}
-
-/** Returns the new directory assignments for the replicas that must be taken offline or brought back online. */
-function changedAssignments({
-  nodeId,
-  image,
-  logs,
-}: Pick<ReplicaHandoverOptions, 'nodeId' | 'image' | 'logs'>): ReplicaAssignment[] {
-  const { features, topicsById } = image();
-  if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return [];
-  const assignments: ReplicaAssignment[] = [];
-  const online = logs.directories().flatMap(({ id, isOffline }) => (isOffline ? [] : [id]));
-  for (const { topicId, topicPartition, diskSpace, damagedFrom, isOffline } of logs.all()) {
-    const { partition } = topicPartition;
-    const registration = topicsById.get(topicId)?.partitions.get(partition);
-    const assigned = registration?.directories[registration.replicas.indexOf(nodeId)];
-    const own = logs.directoryId(topicPartition);
-    if (registration === undefined || assigned === undefined || own === undefined) continue;
-    const hasFailedAlone = isOffline && online.includes(own);
-    const isUnfit =
-      hasFailedAlone || diskSpace?.isFull === true || (damagedFrom !== undefined && registration.leader === nodeId);
-    const isElsewhere = registration.isr.some((replica) => replica !== nodeId);
-    const directoryId = isUnfit && isElsewhere ? DirectoryId.LOST : own;
-    if (assigned !== directoryId && (isUnfit || assigned === DirectoryId.LOST)) {
-      assignments.push({ topicId, partition, directoryId });
-    }
-  }
-  return assignments;
 }
