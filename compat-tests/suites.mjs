@@ -204,13 +204,15 @@ export const suites = {
   },
   mirror: {
     does: 'Kafka Streams and consumers move from Apache Kafka to three Samsa nodes with a mirror, while brokers are killed',
-    tier: 'nightly',
+    tier: 'gate',
     programs: ['mirror/mirror.mjs'],
+    short: '--short',
   },
   backup: {
     does: 'Samsa and Apache Kafka are backed up under load, deleted, and restored to the end and to times in the middle',
-    tier: 'nightly',
+    tier: 'gate',
     programs: ['backup/backup.mjs'],
+    short: 'samsa --file',
   },
   jvm: {
     does: 'the JUnit extension: its API, the download, and killed JVMs',
@@ -289,8 +291,9 @@ export const suites = {
   },
   'faults-durable': {
     does: 'the fault suite with 100 power cuts of one durable node',
-    tier: 'nightly',
+    tier: 'gate',
     programs: ['faults/faults.mjs'],
+    short: '--nodes 1 --durable --faults power-cut --steps 2',
     args: '--nodes 1 --durable --faults power-cut --steps 100',
   },
   'faults-failed-flush': {
@@ -360,8 +363,9 @@ export const suites = {
   },
   delayed: {
     does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness when cold',
-    tier: 'nightly',
+    tier: 'gate',
     programs: ['delayed/delayed.mjs'],
+    short: '--messages 4000 --rate 1000 --slowdown 4',
   },
   'delayed-kafka': {
     does: 'delayed messages with Java and librdkafka producers, in a mixed cluster, and in a directory that Apache Kafka opens',

@@ -4,6 +4,7 @@
  * transactional records come from the Streams application. The mirror connects with TLS and SCRAM, and has only the
  * ACLs that a consumer needs.
  * Run it with `npm run test:compat -- mirror --full`. Set KAFKA3=3.9.1 to use that release as the source.
+ * `--short` only mirrors the compacted topic and promotes it, without applications or kills.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -11,7 +12,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 import { startJavaProcess } from '../support/java-process.mjs';
 import { startJavaService } from '../support/java-service.mjs';
@@ -29,7 +30,11 @@ const { Raw } = await import('../support/raw.mjs');
 const { tlsListener } = await import('../support/tls.mjs');
 const { batches, records } = await import('../../dist/protocol/index.js');
 
-const [classPath, memberClassPath, python] = [streamsClassPath(), groupsClassPath(), pythonWith('librdkafka')];
+const { short } = parseArgs({ options: { short: { type: 'boolean' } } }).values;
+const fullStep = short ? () => {} : step;
+const [classPath, memberClassPath, python] = short
+  ? []
+  : [streamsClassPath(), groupsClassPath(), pythonWith('librdkafka')];
 const home = mkdtempSync(join(tmpdir(), 'mirror-'));
 const settings = [
   'group.min.session.timeout.ms=1000',
@@ -96,7 +101,7 @@ try {
     assert.deepEqual((await contents(destination))['prices-0'], compacted);
   });
   const firstRead = {};
-  await step('the mirror keeps copying records under load while brokers in both clusters are killed', async () => {
+  await fullStep('the mirror keeps copying records under load while brokers in both clusters are killed', async () => {
     app = startApp(source, 'before');
     words = startJavaService(classPath, 'Words', [], [source.address, 'lines', 'counts']);
     await words.ask('write 1 300 1');
@@ -136,13 +141,13 @@ try {
       const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --idle 2 --timeout 120 --json'));
       assert.deepEqual(warnings, ["ACLs are not copied, because the source's user lacks DESCRIBE on the cluster"]);
       expected = await contents(source);
-      assert.ok(Object.values(expected).flat().length > 10_000);
+      assert.ok(Object.values(expected).flat().length > (short ? 22 : 10_000));
       assert.deepEqual(await contents(destination), expected);
       await source.kill();
     },
   );
   for (const [client, readWith] of Object.entries({ librdkafka: read, java: readWithJava })) {
-    await step(
+    await fullStep(
       `a ${client} consumer group resumes on the new cluster without skipping or repeating records`,
       async () => {
         const all = [...firstRead[client], ...(await readWith(destination, 1500 - firstRead[client].length))];
@@ -150,33 +155,36 @@ try {
       },
     );
   }
-  await step('Kafka Streams resumes from its mirrored changelog and preserves exactly-once processing', async () => {
-    words.kill();
-    app = startApp(destination, 'after');
-    words = startJavaService(classPath, 'Words', [], [destination.address, 'lines', 'counts']);
-    await words.ask('write 3 100 1');
-    await words.ask('complete 240');
-    await app.stop();
-    const counts = await samsa(
-      destination,
-      'consume counts -o earliest -e --isolation read_committed --json --values base64',
-    );
-    const last = new Map();
-    for (const { key, value } of counts
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line))) {
-      const word = JSON.stringify(key);
-      const count = Number(Buffer.from(value.base64, 'base64').readBigInt64BE());
-      assert.equal(count, (last.get(word) ?? 0) + 1);
-      last.set(word, count);
-    }
-    assert.equal(
-      [...last.values()].reduce((sum, count) => sum + count),
-      4800,
-    );
-  });
-  await step('Apache Kafka can start on the data directories that contain the promoted topics', async () => {
+  await fullStep(
+    'Kafka Streams resumes from its mirrored changelog and preserves exactly-once processing',
+    async () => {
+      words.kill();
+      app = startApp(destination, 'after');
+      words = startJavaService(classPath, 'Words', [], [destination.address, 'lines', 'counts']);
+      await words.ask('write 3 100 1');
+      await words.ask('complete 240');
+      await app.stop();
+      const counts = await samsa(
+        destination,
+        'consume counts -o earliest -e --isolation read_committed --json --values base64',
+      );
+      const last = new Map();
+      for (const { key, value } of counts
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line))) {
+        const word = JSON.stringify(key);
+        const count = Number(Buffer.from(value.base64, 'base64').readBigInt64BE());
+        assert.equal(count, (last.get(word) ?? 0) + 1);
+        last.set(word, count);
+      }
+      assert.equal(
+        [...last.values()].reduce((sum, count) => sum + count),
+        4800,
+      );
+    },
+  );
+  await fullStep('Apache Kafka can start on the data directories that contain the promoted topics', async () => {
     expected = await contents(destination);
     await Promise.all(destination.nodes.map((node) => node.stop()));
     for (const node of destination.nodes) node.kind = 'kafka';
