@@ -42,7 +42,7 @@ describe('the config catalogue', () => {
     (area) => {
       const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
         name,
-        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
+        { type: key.type, default: key.default, importance: key.importance ?? 'MEDIUM', valid: key.valid || undefined },
       ]);
       const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
         name,

@@ -6,15 +6,14 @@ import type { ConfigKey } from './key.ts';
  */
 export const quorumKeys = {
   'auto.leader.rebalance.enable': { type: 'BOOLEAN', default: 'true', importance: 'HIGH' },
-  'broker.heartbeat.interval.ms': { type: 'INT', default: '2000', importance: 'MEDIUM' },
+  'broker.heartbeat.interval.ms': { type: 'INT', default: '2000' },
   'broker.id': { type: 'INT', default: '-1', importance: 'HIGH' },
-  'broker.rack': { type: 'STRING', default: null, importance: 'MEDIUM' },
-  'broker.session.timeout.ms': { type: 'INT', default: '9000', importance: 'MEDIUM' },
+  'broker.rack': { type: 'STRING', default: null },
+  'broker.session.timeout.ms': { type: 'INT', default: '9000' },
   'controller.listener.names': { type: 'LIST', importance: 'HIGH', nonEmpty: true },
   'controller.performance.always.log.threshold.ms': {
     type: 'LONG',
     default: '2000',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     internal: true,
     ignored: true,
@@ -22,7 +21,6 @@ export const quorumKeys = {
   'controller.performance.sample.period.ms': {
     type: 'LONG',
     default: '60000',
-    importance: 'MEDIUM',
     valid: '[100,...]',
     internal: true,
     ignored: true,
@@ -30,7 +28,6 @@ export const quorumKeys = {
   'controller.quorum.append.linger.ms': {
     type: 'INT',
     default: '25',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     ignored: true,
   },
@@ -46,14 +43,14 @@ export const quorumKeys = {
     valid: '[1,...]',
   },
   'controller.quorum.fetch.timeout.ms': { type: 'INT', default: '2000', importance: 'HIGH', valid: '[0,...]' },
-  'controller.quorum.request.timeout.ms': { type: 'INT', default: '2000', importance: 'MEDIUM', valid: '[0,...]' },
+  'controller.quorum.request.timeout.ms': { type: 'INT', default: '2000', valid: '[0,...]' },
   'controller.quorum.retry.backoff.ms': { type: 'INT', default: '20', importance: 'LOW', valid: '[0,...]' },
   'controller.quorum.voters': { type: 'LIST', default: '', importance: 'HIGH', valid: 'non-empty list' },
   'controller.quota.window.num': { type: 'INT', default: '11', importance: 'LOW', valid: '[1,...]' },
   'controller.quota.window.size.seconds': { type: 'INT', default: '1', importance: 'LOW', valid: '[1,...]' },
-  'controller.socket.timeout.ms': { type: 'INT', default: '30000', importance: 'MEDIUM', ignored: true },
+  'controller.socket.timeout.ms': { type: 'INT', default: '30000', ignored: true },
   'early.start.listeners': { type: 'LIST', default: null, importance: 'HIGH' },
-  'initial.broker.registration.timeout.ms': { type: 'INT', default: '60000', importance: 'MEDIUM' },
+  'initial.broker.registration.timeout.ms': { type: 'INT', default: '60000' },
   'internal.metadata.delete.delay.millis': {
     type: 'LONG',
     default: '60000',
@@ -94,7 +91,6 @@ export const quorumKeys = {
   'server.max.startup.time.ms': {
     type: 'LONG',
     default: '9223372036854775807',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     internal: true,
     ignored: true,

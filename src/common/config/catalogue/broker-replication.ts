@@ -19,11 +19,10 @@ export const replicationKeys = {
   'delete.records.purgatory.purge.interval.requests': {
     type: 'INT',
     default: '1',
-    importance: 'MEDIUM',
     ignored: true,
   },
-  'fetch.purgatory.purge.interval.requests': { type: 'INT', default: '1000', importance: 'MEDIUM', ignored: true },
-  'inter.broker.listener.name': { type: 'STRING', default: null, importance: 'MEDIUM' },
+  'fetch.purgatory.purge.interval.requests': { type: 'INT', default: '1000', ignored: true },
+  'inter.broker.listener.name': { type: 'STRING', default: null },
   'num.replica.alter.log.dirs.threads': { type: 'INT', default: null, importance: 'HIGH', ignored: true },
   'num.replica.fetchers': {
     type: 'INT',
@@ -33,15 +32,15 @@ export const replicationKeys = {
     update: 'cluster-wide',
     description: 'The number of connections used to replicate from each source broker.',
   },
-  'producer.purgatory.purge.interval.requests': { type: 'INT', default: '1000', importance: 'MEDIUM', ignored: true },
-  'replica.fetch.backoff.ms': { type: 'INT', default: '1000', importance: 'MEDIUM', valid: '[0,...]' },
-  'replica.fetch.max.bytes': { type: 'INT', default: '1048576', importance: 'MEDIUM', valid: '[0,...]' },
+  'producer.purgatory.purge.interval.requests': { type: 'INT', default: '1000', ignored: true },
+  'replica.fetch.backoff.ms': { type: 'INT', default: '1000', valid: '[0,...]' },
+  'replica.fetch.max.bytes': { type: 'INT', default: '1048576', valid: '[0,...]' },
   'replica.fetch.min.bytes': { type: 'INT', default: '1', importance: 'HIGH' },
-  'replica.fetch.response.max.bytes': { type: 'INT', default: '10485760', importance: 'MEDIUM', valid: '[0,...]' },
+  'replica.fetch.response.max.bytes': { type: 'INT', default: '10485760', valid: '[0,...]' },
   'replica.fetch.wait.max.ms': { type: 'INT', default: '500', importance: 'HIGH' },
   'replica.high.watermark.checkpoint.interval.ms': { type: 'LONG', default: '5000', importance: 'HIGH' },
   'replica.lag.time.max.ms': { type: 'LONG', default: '30000', importance: 'HIGH' },
-  'replica.selector.class': { type: 'STRING', default: null, importance: 'MEDIUM' },
+  'replica.selector.class': { type: 'STRING', default: null },
   'replica.socket.receive.buffer.bytes': { type: 'INT', default: '65536', importance: 'HIGH', ignored: true },
   'replica.socket.timeout.ms': { type: 'INT', default: '30000', importance: 'HIGH', ignored: true },
   'replication.quota.window.num': { type: 'INT', default: '11', importance: 'LOW', valid: '[1,...]' },
@@ -50,7 +49,7 @@ export const replicationKeys = {
 
 /** Dynamic-only throttles, set by `kafka-reassign-partitions` (`QuotaConfig.brokerQuotaConfigs`). */
 export const throttleKeys = {
-  'follower.replication.throttled.rate': { type: 'LONG', importance: 'MEDIUM', valid: '[0,...]' },
-  'leader.replication.throttled.rate': { type: 'LONG', importance: 'MEDIUM', valid: '[0,...]' },
-  'replica.alter.log.dirs.io.max.bytes.per.second': { type: 'LONG', importance: 'MEDIUM', valid: '[0,...]' },
+  'follower.replication.throttled.rate': { type: 'LONG', valid: '[0,...]' },
+  'leader.replication.throttled.rate': { type: 'LONG', valid: '[0,...]' },
+  'replica.alter.log.dirs.io.max.bytes.per.second': { type: 'LONG', valid: '[0,...]' },
 } as const satisfies Record<string, ConfigKey>;

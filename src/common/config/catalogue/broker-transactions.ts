@@ -4,11 +4,10 @@ import type { ConfigKey } from './key.ts';
 export const transactionKeys = {
   'add.partitions.to.txn.retry.backoff.max.ms': { type: 'INT', default: '100', importance: 'HIGH', valid: '[0,...]' },
   'add.partitions.to.txn.retry.backoff.ms': { type: 'INT', default: '20', importance: 'HIGH', valid: '[1,...]' },
-  'share.coordinator.append.linger.ms': { type: 'INT', default: '-1', importance: 'MEDIUM', valid: '[-1,...]' },
+  'share.coordinator.append.linger.ms': { type: 'INT', default: '-1', valid: '[-1,...]' },
   'share.coordinator.cached.buffer.max.bytes': {
     type: 'INT',
     default: '1048588',
-    importance: 'MEDIUM',
     valid: '[524288,...]',
     update: 'cluster-wide',
     ignored: true,
@@ -24,7 +23,6 @@ export const transactionKeys = {
   'share.coordinator.snapshot.update.records.per.snapshot': {
     type: 'INT',
     default: '500',
-    importance: 'MEDIUM',
     valid: '[0,...,500]',
   },
   'share.coordinator.state.topic.compression.codec': { type: 'INT', default: '0', importance: 'HIGH' },
@@ -49,7 +47,7 @@ export const transactionKeys = {
     importance: 'HIGH',
     valid: '[1,...]',
   },
-  'share.coordinator.threads': { type: 'INT', default: '1', importance: 'MEDIUM', valid: '[1,...]', ignored: true },
+  'share.coordinator.threads': { type: 'INT', default: '1', valid: '[1,...]', ignored: true },
   'share.coordinator.write.timeout.ms': { type: 'INT', default: '5000', importance: 'HIGH', valid: '[1,...]' },
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': {
     type: 'INT',

@@ -6,7 +6,8 @@ export interface ConfigKey {
    * value.
    */
   readonly default?: string | null;
-  readonly importance: 'HIGH' | 'MEDIUM' | 'LOW';
+  /** `MEDIUM` if absent. */
+  readonly importance?: 'HIGH' | 'MEDIUM' | 'LOW';
   /** Kafka's description of allowed values; `value-rules.ts` parses it. */
   readonly valid?: string;
   /** Whether an empty list is rejected. */

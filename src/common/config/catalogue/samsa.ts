@@ -14,7 +14,6 @@ export const samsaKeys = {
   'group.share.max.release.backoff.ms': {
     type: 'INT',
     default: '60000',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     update: 'cluster-wide',
     description: 'The upper limit for the redelivery backoff of a share group.',
@@ -91,7 +90,6 @@ export const samsaKeys = {
   'http.max.connections': {
     type: 'INT',
     default: '4096',
-    importance: 'MEDIUM',
     valid: '[1,...]',
     description: 'The maximum number of connections per HTTP listener.',
   },
@@ -119,7 +117,6 @@ export const samsaKeys = {
   'http.request.max.bytes': {
     type: 'INT',
     default: '4194304',
-    importance: 'MEDIUM',
     valid: '[1024,...]',
     description: 'The maximum size of an HTTP request body or WebSocket frame.',
   },
@@ -140,7 +137,6 @@ export const samsaKeys = {
   'samsa.auto.balance': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     update: 'cluster-wide',
     description: 'Whether the cluster automatically balances its brokers and replaces the replicas of lost brokers.',
   },
@@ -164,7 +160,6 @@ export const samsaKeys = {
   'samsa.auto.balance.lost.broker.ms': {
     type: 'LONG',
     default: '1800000',
-    importance: 'MEDIUM',
     valid: '[-1,...]',
     update: 'cluster-wide',
     description: 'How long a broker can be down before its replicas are recreated on other brokers. -1 means never.',
@@ -254,7 +249,6 @@ export const samsaKeys = {
   'samsa.diagnostics': {
     type: 'STRING',
     default: 'basic',
-    importance: 'MEDIUM',
     valid: '[off, basic, full]',
     description:
       'How the broker looks for mistakes in applications. `basic` examines them when asked. `full` also logs findings as they appear, and samples records for their keys and schema IDs; plain `samsa` and test brokers use it.',
@@ -304,7 +298,6 @@ export const samsaKeys = {
   'samsa.log.level': {
     type: 'STRING',
     default: 'info',
-    importance: 'MEDIUM',
     valid: '[debug, info, warn, error, silent]',
     description: 'The log level.',
   },
@@ -338,7 +331,6 @@ export const samsaKeys = {
   'samsa.remote.storage': {
     type: 'STRING',
     default: null,
-    importance: 'MEDIUM',
     description: 'The location of remote storage. Setting it enables tiered storage.',
   },
   'samsa.remote.storage.cache.bytes': {
@@ -359,7 +351,6 @@ export const samsaKeys = {
   'samsa.remote.storage.for.new.topics': {
     type: 'BOOLEAN',
     default: 'true',
-    importance: 'MEDIUM',
     description: 'Whether new topics use tiered storage by default.',
   },
   'samsa.remote.storage.s3.access.key.id': {
@@ -418,14 +409,12 @@ export const samsaKeys = {
   'schema.registry': {
     type: 'STRING',
     default: 'full',
-    importance: 'MEDIUM',
     valid: '[full, read-only, off]',
     description: 'Whether the schema registry is fully enabled, read-only or off.',
   },
   'schema.registry.listeners': {
     type: 'LIST',
     default: '',
-    importance: 'MEDIUM',
     description: 'Additional URLs that serve only the schema registry.',
   },
   'schema.registry.topic': {

@@ -10,7 +10,6 @@ export const topicKeys = {
   'cleanup.policy': {
     type: 'LIST',
     default: 'delete',
-    importance: 'MEDIUM',
     valid: '[compact, delete]',
     brokerKeys: ['log.cleanup.policy'],
     description:
@@ -19,7 +18,6 @@ export const topicKeys = {
   'compression.gzip.level': {
     type: 'INT',
     default: '-1',
-    importance: 'MEDIUM',
     valid: '[1,...,9] or -1',
     brokerKeys: ['compression.gzip.level'],
     description: 'The compression level to use if compression.type is gzip.',
@@ -27,7 +25,6 @@ export const topicKeys = {
   'compression.lz4.level': {
     type: 'INT',
     default: '9',
-    importance: 'MEDIUM',
     valid: '[1,...,17]',
     brokerKeys: ['compression.lz4.level'],
     ignored: true,
@@ -35,7 +32,6 @@ export const topicKeys = {
   'compression.type': {
     type: 'STRING',
     default: 'producer',
-    importance: 'MEDIUM',
     valid: '[uncompressed, zstd, lz4, snappy, gzip, producer]',
     brokerKeys: ['compression.type'],
     description:
@@ -44,7 +40,6 @@ export const topicKeys = {
   'compression.zstd.level': {
     type: 'INT',
     default: '3',
-    importance: 'MEDIUM',
     valid: '[-131072,...,22]',
     brokerKeys: ['compression.zstd.level'],
     description: 'The compression level to use if compression.type is zstd.',
@@ -52,7 +47,6 @@ export const topicKeys = {
   'delete.retention.ms': {
     type: 'LONG',
     default: '86400000',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.cleaner.delete.retention.ms'],
     description: 'How long compaction keeps a tombstone. A consumer that lags by more than this can miss a deletion.',
@@ -60,13 +54,11 @@ export const topicKeys = {
   'errors.deadletterqueue.group.enable': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     description: 'Whether share groups may use this topic as a dead-letter queue.',
   },
   'file.delete.delay.ms': {
     type: 'LONG',
     default: '60000',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.segment.delete.delay.ms'],
     description: 'How long the files of a deleted segment stay on disk.',
@@ -74,7 +66,6 @@ export const topicKeys = {
   'flush.messages': {
     type: 'LONG',
     default: '9223372036854775807',
-    importance: 'MEDIUM',
     valid: '[1,...]',
     brokerKeys: ['log.flush.interval.messages'],
     description:
@@ -83,7 +74,6 @@ export const topicKeys = {
   'flush.ms': {
     type: 'LONG',
     default: '9223372036854775807',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.flush.interval.ms', 'log.flush.scheduler.interval.ms'],
     description: 'Flushes the log to disk at this interval. Replication is usually a cheaper way to get durability.',
@@ -91,14 +81,12 @@ export const topicKeys = {
   'follower.replication.throttled.replicas': {
     type: 'LIST',
     default: '',
-    importance: 'MEDIUM',
     valid: '[partitionId]:[brokerId],[partitionId]:[brokerId],...',
     description: 'The replicas whose replication is throttled on the follower side.',
   },
   'index.interval.bytes': {
     type: 'INT',
     default: '4096',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.index.interval.bytes'],
     description: 'The number of log bytes between offset index entries.',
@@ -106,21 +94,18 @@ export const topicKeys = {
   'internal.segment.bytes': {
     type: 'INT',
     default: null,
-    importance: 'MEDIUM',
     internal: true,
     description: 'Same as segment.bytes, but with no minimum size. Intended for tests.',
   },
   'leader.replication.throttled.replicas': {
     type: 'LIST',
     default: '',
-    importance: 'MEDIUM',
     valid: '[partitionId]:[brokerId],[partitionId]:[brokerId],...',
     description: 'The replicas whose replication is throttled on the leader side.',
   },
   'local.retention.bytes': {
     type: 'LONG',
     default: '-2',
-    importance: 'MEDIUM',
     valid: '[-2,...]',
     brokerKeys: ['log.local.retention.bytes'],
     description:
@@ -129,7 +114,6 @@ export const topicKeys = {
   'local.retention.ms': {
     type: 'LONG',
     default: '-2',
-    importance: 'MEDIUM',
     valid: '[-2,...]',
     brokerKeys: ['log.local.retention.ms'],
     description:
@@ -138,7 +122,6 @@ export const topicKeys = {
   'max.compaction.lag.ms': {
     type: 'LONG',
     default: '9223372036854775807',
-    importance: 'MEDIUM',
     valid: '[1,...]',
     brokerKeys: ['log.cleaner.max.compaction.lag.ms'],
     description: 'The maximum time that a message can remain ineligible for compaction.',
@@ -146,7 +129,6 @@ export const topicKeys = {
   'max.decompressed.message.bytes': {
     type: 'INT',
     default: '2147483639',
-    importance: 'MEDIUM',
     valid: '[1,...,2147483639]',
     brokerKeys: ['max.decompressed.message.bytes'],
     description: 'The maximum message size, after decompression.',
@@ -154,7 +136,6 @@ export const topicKeys = {
   'max.message.bytes': {
     type: 'INT',
     default: '1048588',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['message.max.bytes'],
     description: 'The maximum record batch size, after compression.',
@@ -162,7 +143,6 @@ export const topicKeys = {
   'message.timestamp.after.max.ms': {
     type: 'LONG',
     default: '3600000',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.message.timestamp.after.max.ms'],
     description: 'Messages with a timestamp further in the future than this are rejected.',
@@ -170,7 +150,6 @@ export const topicKeys = {
   'message.timestamp.before.max.ms': {
     type: 'LONG',
     default: '9223372036854775807',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.message.timestamp.before.max.ms'],
     description: 'Messages with a timestamp further in the past than this are rejected.',
@@ -178,7 +157,6 @@ export const topicKeys = {
   'message.timestamp.type': {
     type: 'STRING',
     default: 'CreateTime',
-    importance: 'MEDIUM',
     valid: '[CreateTime, LogAppendTime]',
     brokerKeys: ['log.message.timestamp.type'],
     description: 'Whether message timestamps are set by the producer (CreateTime) or the broker (LogAppendTime).',
@@ -186,7 +164,6 @@ export const topicKeys = {
   'min.cleanable.dirty.ratio': {
     type: 'DOUBLE',
     default: '0.5',
-    importance: 'MEDIUM',
     valid: '[0,...,1]',
     brokerKeys: ['log.cleaner.min.cleanable.ratio'],
     description:
@@ -195,7 +172,6 @@ export const topicKeys = {
   'min.compaction.lag.ms': {
     type: 'LONG',
     default: '0',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.cleaner.min.compaction.lag.ms'],
     description: 'The minimum time before a message becomes eligible for compaction.',
@@ -203,7 +179,6 @@ export const topicKeys = {
   'min.insync.replicas': {
     type: 'INT',
     default: '1',
-    importance: 'MEDIUM',
     valid: '[1,...]',
     brokerKeys: ['min.insync.replicas'],
     description: 'Writes with acks=all are rejected if fewer replicas than this are in sync.',
@@ -211,14 +186,12 @@ export const topicKeys = {
   preallocate: {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     brokerKeys: ['log.preallocate'],
     description: 'Whether new segment files are preallocated at their full size.',
   },
   'remote.copy.lag.bytes': {
     type: 'LONG',
     default: '-1',
-    importance: 'MEDIUM',
     valid: '[-1,...]',
     brokerKeys: ['log.remote.copy.lag.bytes'],
     description:
@@ -227,7 +200,6 @@ export const topicKeys = {
   'remote.copy.lag.ms': {
     type: 'LONG',
     default: '0',
-    importance: 'MEDIUM',
     valid: '[-1,...]',
     brokerKeys: ['log.remote.copy.lag.ms'],
     description:
@@ -236,32 +208,27 @@ export const topicKeys = {
   'remote.log.copy.disable': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     description: 'Stops copying segments to remote storage. Segments already copied stay readable.',
   },
   'remote.log.delete.on.disable': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     description: 'Allows remote.storage.enable to be turned off, which deletes the records in remote storage.',
   },
   'remote.storage.enable': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     description: 'Copies sealed segments to remote storage, so that they can be deleted from local disk.',
   },
   'retention.bytes': {
     type: 'LONG',
     default: '-1',
-    importance: 'MEDIUM',
     brokerKeys: ['log.retention.bytes'],
     description: 'The oldest messages are deleted when a partition exceeds this size. -1 means no limit.',
   },
   'retention.ms': {
     type: 'LONG',
     default: '604800000',
-    importance: 'MEDIUM',
     valid: '[-1,...]',
     brokerKeys: ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
     description: 'Messages older than this are deleted. -1 keeps them forever.',
@@ -269,7 +236,6 @@ export const topicKeys = {
   'segment.bytes': {
     type: 'INT',
     default: '1073741824',
-    importance: 'MEDIUM',
     valid: '[1048576,...]',
     brokerKeys: ['log.segment.bytes'],
     description: 'The size of a log segment file. Retention and compaction work on whole segments.',
@@ -277,7 +243,6 @@ export const topicKeys = {
   'segment.index.bytes': {
     type: 'INT',
     default: '10485760',
-    importance: 'MEDIUM',
     valid: '[4,...]',
     brokerKeys: ['log.index.size.max.bytes'],
     description: 'The maximum size of a segment index.',
@@ -285,7 +250,6 @@ export const topicKeys = {
   'segment.jitter.ms': {
     type: 'LONG',
     default: '0',
-    importance: 'MEDIUM',
     valid: '[0,...]',
     brokerKeys: ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
     description: 'The maximum random jitter subtracted from segment.ms, so that logs do not all roll at the same time.',
@@ -293,7 +257,6 @@ export const topicKeys = {
   'segment.ms': {
     type: 'LONG',
     default: '604800000',
-    importance: 'MEDIUM',
     valid: '[1,...]',
     brokerKeys: ['log.roll.ms', 'log.roll.hours'],
     description: 'A new segment is rolled after this time, so that the old one can be deleted or compacted.',
@@ -301,7 +264,6 @@ export const topicKeys = {
   'unclean.leader.election.enable': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'MEDIUM',
     brokerKeys: ['unclean.leader.election.enable'],
     description:
       'Whether an out-of-sync replica may be elected leader as a last resort. This can lose acknowledged messages.',
