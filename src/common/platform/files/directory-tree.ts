@@ -3,7 +3,6 @@
  * one directory says nothing about another, not even about its parent.
  */
 import { sep } from 'node:path';
-import { getOrInsert } from '../../collections/get-or-insert.ts';
 import type { Random } from '../random.ts';
 
 export type NameChange<F> =
@@ -119,8 +118,10 @@ export class DirectoryTree<F extends object> {
       directory.unflushed = source.unflushed.map((edit) => edit.map(([name, entry]) => [name, entry && copy(entry)]));
       return directory;
     };
-    const copy = (entry: Entry<F>): Entry<F> =>
-      getOrInsert(copies, entry, () => (entry instanceof Directory ? copyDirectory(entry) : copyFile(entry)));
+    const copy = (entry: Entry<F>): Entry<F> => {
+      if (!copies.has(entry)) copies.set(entry, entry instanceof Directory ? copyDirectory(entry) : copyFile(entry));
+      return copies.get(entry)!;
+    };
     this.#root = copyDirectory(other.#root);
   }
 
