@@ -77,8 +77,12 @@ export function featureRows(corpus) {
     });
 
   return [
-    row('delayed messages: 60 batches that expand to 16 MB', 'REQUEST_TIMED_OUT', (target, topic) => {
+    row('delayed messages: 60 batches that expand to 16 MB', 'MESSAGE_TOO_LARGE', (target, topic) => {
       const batches = Array(60).fill(corpus.expandingBatch({ headers }));
+      return (user) => produce(target, user, topic, [batches]);
+    }),
+    row('delayed messages: 240 batches that expand to 4 MB', 'REQUEST_TIMED_OUT', (target, topic) => {
+      const batches = Array(240).fill(corpus.expandingBatch({ headers }, 4));
       return (user) => produce(target, user, topic, [batches]);
     }),
     row('delayed messages: 900 KB of zeros with a quota of 100 KB/s', 'throttled', async (target, topic) => {

@@ -106,8 +106,8 @@ function batchParts(newRecords: Iterable<NewRecord>, options: BatchOptions): Buf
 /**
  * Copies a batch, changing its compression codec. `stored` holds the records, already compressed with the new codec.
  */
-export function withCodec(batch: BatchView, compression: CompressionType, stored: Buffer): Buffer {
-  const copy = Buffer.concat([batch.bytes().subarray(0, BATCH_HEADER_BYTES), stored]);
+export function withCodec(batch: BatchView, compression: CompressionType, stored: Buffer | readonly Buffer[]): Buffer {
+  const copy = Buffer.concat([batch.bytes().subarray(0, BATCH_HEADER_BYTES), stored].flat());
   copy.writeInt16BE((batch.attributes & ~COMPRESSION_MASK) | compressionCode(compression), ATTRIBUTES);
   return sealed(copy);
 }

@@ -12,6 +12,7 @@ import type { Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import { isInternalTopic, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
+import { noRoomError } from '../log/appends/prepare.ts';
 import type { AppendInfo, TransactionRules } from '../log/log.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -308,14 +309,15 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     this.#leader.checkEnoughInSync();
   }
 
+  get roomBytes(): number {
+    return this.produce.broker.expandedBatches.available(this.client);
+  }
+
   expanded(bytes: number): void {
     if (this.response !== undefined) return;
     const pool = this.produce.broker.expandedBatches;
     const heldBytes = Math.min(bytes, pool.capacity / 2);
-    if (!pool.tryTake(this.client, heldBytes)) {
-      const advice = 'Retry, or send fewer highly compressed batches at a time';
-      throw new KafkaError('REQUEST_TIMED_OUT', `too many decompressed records are waiting to be stored. ${advice}`);
-    }
+    if (!pool.tryTake(this.client, heldBytes)) throw noRoomError();
     this.#heldBytes = heldBytes;
   }
 

@@ -202,6 +202,11 @@ test("compressed scheduled records count towards the producer's quota with their
   expect((await produce(broker, expandingBatch({ headers: LATER }, 1), 'shop')).throttleTimeMs).toBeGreaterThan(0);
 });
 
+test('a compressed batch with scheduled records cannot expand to 16 MB', async () => {
+  const { errorCode } = await produce(await start(), expandingBatch({ headers: LATER }));
+  expect(errorCode).toBe(ErrorCode.MESSAGE_TOO_LARGE);
+});
+
 test('a request cannot make the broker hold all of its expanded batches at once', async () => {
   const broker = await start();
   await broker.createTopic('wide', { numPartitions: 6 });
@@ -217,7 +222,7 @@ test('a request cannot make the broker hold all of its expanded batches at once'
     return new Set(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode));
   };
   expect(await send(150)).toEqual(new Set([ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]));
-  expect(await send(50)).toEqual(new Set([ErrorCode.NONE]));
+  expect(await send(40)).toEqual(new Set([ErrorCode.NONE]));
 });
 
 test('reading __scheduled_messages requires both the ClusterAction and Read permissions', async () => {

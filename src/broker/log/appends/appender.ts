@@ -39,6 +39,8 @@ export interface AppendListener {
    * worker thread.
    */
   readonly client?: string;
+  /** See `PrepareRules`. */
+  readonly roomBytes?: number;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
   expanded?(bytes: number): void;
   /**

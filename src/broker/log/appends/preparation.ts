@@ -11,7 +11,7 @@ import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
-import { type PrepareRules, prepare, workOn } from './prepare.ts';
+import { type PrepareRules, prepare, SCHEDULED_COPIES, workOn } from './prepare.ts';
 
 export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
@@ -59,8 +59,6 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
   return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > CHECKED_HERE_RECORDS;
 }
 
-/** Scheduled records are copied about this many times on their way into the scheduler's log. */
-const SCHEDULED_COPIES = 4;
 /** The limit for preparing a client's batch again on the event loop, which the client can provoke by altering a config. */
 const PREPARED_AGAIN_BYTES = 1024 ** 2;
 
@@ -69,7 +67,7 @@ export interface PreparationOptions {
   /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
   /** See `AppendListener`. */
-  readonly sender?: { readonly client?: string; expanded?(bytes: number): void };
+  readonly sender?: { readonly client?: string; readonly roomBytes?: number; expanded?(bytes: number): void };
 }
 
 export class Preparation {
@@ -79,8 +77,6 @@ export class Preparation {
   readonly #sent: Buffer;
   #records: Buffer | undefined;
   #failure: unknown;
-  /** The sender's reason for not holding the prepared batches, which applies whatever the config. */
-  #refusal: unknown;
 
   /**
    * Starts preparing the batches. Returns `undefined` if they are invalid, or if they are cheap enough to prepare
@@ -88,7 +84,15 @@ export class Preparation {
    */
   static begin(input: PreparationInput, options: PreparationOptions): Preparation | undefined {
     const placed = placeOf(input);
-    return placed === undefined ? undefined : new Preparation(input, placed === 'here', options);
+    if (placed === undefined) return undefined;
+    const limited = {
+      ...input,
+      // A job reads this when it starts, which can be long after it was queued.
+      get roomBytes() {
+        return options.sender?.roomBytes;
+      },
+    };
+    return new Preparation(limited, placed === 'here', options);
   }
 
   private constructor(
@@ -105,7 +109,7 @@ export class Preparation {
         if (grownBytes > 0) sender?.expanded?.(grownBytes * (allBatches(records).length > 1 ? SCHEDULED_COPIES : 1));
         this.#records = records;
       } catch (refusal) {
-        this.#refusal = refusal;
+        this.#failure = refusal;
       }
     };
     if (isSmall) {
@@ -131,7 +135,8 @@ export class Preparation {
    * the executor was closed.
    */
   outcome(found: readonly BatchView[], rules: PrepareRules): Buffer {
-    if (this.#refusal !== undefined) throw this.#refusal;
+    // A lack of room applies whatever the config.
+    if (this.#failure instanceof KafkaError && this.#failure.error === 'REQUEST_TIMED_OUT') throw this.#failure;
     if (rules.config === this.#config) {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#records !== undefined) return this.#records;

@@ -10,10 +10,21 @@ import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';
 import { checkRecords, type RecordRules } from './record-check.ts';
-import { splitScheduled } from './scheduled-records.ts';
+import { checkSchedulingBytes, splitScheduled } from './scheduled-records.ts';
 
 export interface PrepareRules extends RecordRules {
   readonly origin: BatchOrigin;
+  /** How much extra memory the sender may hold at present. Default: no limit. */
+  readonly roomBytes?: number | undefined;
+}
+
+/** Scheduled records are copied about this many times on their way into the scheduler's log. */
+export const SCHEDULED_COPIES = 8;
+
+/** The retriable error for a batch that grows by more than its sender may hold. */
+export function noRoomError(): KafkaError {
+  const advice = 'Retry, or send fewer highly compressed batches at a time';
+  return new KafkaError('REQUEST_TIMED_OUT', `too many decompressed records are waiting to be stored. ${advice}`);
 }
 
 /**
@@ -27,6 +38,7 @@ export interface PrepareRules extends RecordRules {
 export function prepare(buffer: Buffer, found: readonly BatchView[], rules: PrepareRules, maxBytes?: number): Buffer {
   const converted = found.map((batch) => prepareBatch(batch, rules, maxBytes));
   if (converted.every((bytes) => bytes === undefined)) return buffer;
+  if (converted.length === 1) return converted[0]!;
   return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
 }
 
@@ -51,6 +63,11 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
       : undefined;
   if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
   if (rules.origin === 'client' && checkRecords(batch, rules, body)) {
+    // Reject the batch before copying it, because the garbage of many rejected batches would add up too.
+    const bytes = body?.length ?? 0;
+    checkSchedulingBytes(batch, bytes, rules.config);
+    if (bytes - batch.sizeInBytes > (rules.roomBytes ?? Number.POSITIVE_INFINITY) / SCHEDULED_COPIES)
+      throw noRoomError();
     const { rest, scheduled } = splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules);
     const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
     return Buffer.concat([convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules), scheduled]);

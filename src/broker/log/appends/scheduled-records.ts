@@ -18,6 +18,8 @@ export const SCHEDULE_HEADER_KEYS = [DELAY_HEADER, DELIVER_AT_HEADER].map((key) 
 const MAX_RECORDS = 20_000;
 const MAX_OBJECTS = 100_000;
 const MAX_BYTES = 16 * 1024 ** 2;
+/** The limit for a compressed batch, which costs its sender nothing, unless the topic allows larger batches. */
+const MAX_DECOMPRESSED_BYTES = 4 * 1024 ** 2;
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)$/;
 
 /**
@@ -49,6 +51,15 @@ export interface SplitBatch {
   readonly scheduled: Buffer;
 }
 
+/** @throws MESSAGE_TOO_LARGE, on which the Java producer splits the batch */
+export function checkSchedulingBytes(batch: BatchView, bodyBytes: number, { maxMessageBytes }: LogConfig): void {
+  const allowedBytes = batch.compression === 'none' ? MAX_BYTES : Math.max(MAX_DECOMPRESSED_BYTES, maxMessageBytes);
+  const maxBytes = Math.min(allowedBytes, MAX_BYTES);
+  if (bodyBytes <= maxBytes) return;
+  const limit = `a batch with scheduled records can have at most ${maxBytes} bytes before compression`;
+  throw new KafkaError('MESSAGE_TOO_LARGE', `${limit}, not ${bodyBytes}; lower the producer's batch.size`);
+}
+
 /**
  * @param body the decompressed records of a batch that `checkRecords` has accepted
  * @throws INVALID_RECORD, MESSAGE_TOO_LARGE
@@ -59,10 +70,7 @@ export function splitScheduled(
   { config, nowMs }: { readonly config: LogConfig; readonly nowMs: number },
 ): SplitBatch {
   const { maxMessageBytes } = config;
-  if (body.length > MAX_BYTES) {
-    const limit = `a batch with scheduled records can have at most ${MAX_BYTES} bytes before compression`;
-    throw new KafkaError('MESSAGE_TOO_LARGE', `${limit}, not ${body.length}`);
-  }
+  checkSchedulingBytes(batch, body.length, config);
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
@@ -103,7 +111,7 @@ export function splitScheduled(
 function withRecords(batch: BatchView, parts: readonly Buffer[], count: number): Buffer {
   const header = Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES));
   header.writeInt32BE(count, COUNT);
-  return withCodec(new BatchView(header), 'none', Buffer.concat(parts));
+  return withCodec(new BatchView(header), 'none', parts);
 }
 
 function checkHeaders(scheduled: BatchView, nowMs: number, maxDelayMs: number): void {
