@@ -79,8 +79,9 @@ const committed = async () => sum((await admin.fetchOffsets({ groupId: 'billing'
 
 async function invoiceCount() {
   const raw = await Raw.connect(kafka.address, { responseTimeoutMs: LIMIT_MS });
-  const values = await committedValues((...request) => raw.request(...request), 'invoices', 0);
-  raw.close();
+  const values = await committedValues((...request) => raw.request(...request), 'invoices', 0).finally(() =>
+    raw.close(),
+  );
   return values.length;
 }
 
@@ -135,6 +136,9 @@ try {
       { topic: 'invoices', numPartitions: 1 },
     ],
   });
+  // Apache Kafka names a leader or coordinator before it serves requests.
+  await until('the group coordinator', () => committed().catch(() => false), LIMIT_MS);
+  await until('the leader of invoices', () => invoiceCount().catch(() => false), LIMIT_MS);
   await producer.connect();
   for (const client of options.clients.split(',')) {
     for (const design of options.designs.split(',')) {

@@ -7,7 +7,7 @@
  *   --runs N                    the runs with a fault for each corrected application (default: every kind of fault)
  *   --protocol consumer         the group protocol of librdkafka and Java; `streams` for Kafka Streams
  *   --brokers N                 runs a cluster
- *   --short                     each bug with one client, and one corrected application
+ *   --short                     one bug for each client, and two runs of a corrected application
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -35,7 +35,7 @@ const { values: options } = parseArgs({
 });
 
 const FIND_LIMIT_MS = 120_000;
-const SHORT_BUGS = ['librdkafka no-flush', 'librdkafka database', 'kafkajs commit-first', 'java outside-transaction'];
+const SHORT_BUGS = ['librdkafka database', 'kafkajs commit-first', 'java commit-first'];
 const SHORT_FIXED = ['librdkafka commit-first'];
 const home = mkdtempSync(join(tmpdir(), 'samsa-chaos-'));
 const env = {
@@ -96,7 +96,7 @@ async function expectBug(client, design) {
     // The gate shares its cores, so only the full run measures.
     if (!options.short) assert.ok(performance.now() - startedMs < FIND_LIMIT_MS, 'it took more than 2 minutes');
   });
-  const replays = options.short ? Number(design === 'database') : Number(options.replays);
+  const replays = options.short ? 0 : Number(options.replays);
   if (failure === undefined || replays === 0) return;
   await scenario(`${client}: the replay command reproduces it (${design})`, async () => {
     let reproduced = 0;
@@ -113,7 +113,7 @@ let passedRuns = 0;
 
 function expectNoBug(name, flags, command) {
   return scenario(name, async () => {
-    const count = options.short ? '4' : options.runs;
+    const count = options.short ? '2' : options.runs;
     const { code, runs, stderr } = await chaos([...flags, ...(count ? ['--runs', count] : [])], command);
     const passed = runs.filter(({ status }) => status === 'passed').length;
     passedRuns += passed;
