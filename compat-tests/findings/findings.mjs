@@ -275,7 +275,8 @@ async function runRestart(library, protocol, broker) {
 async function runLibrary(library, brokers) {
   const chosen = flags.only?.split(',') ?? (flags.short ? SHORT[library] : [...Object.keys(MISTAKES), 'restart']);
   const titles = chosen.filter((title) => title !== 'restart');
-  const { protocols } = LIBRARIES[library];
+  // A JVM costs the most time, so the short form leaves KIP-848 to librdkafka.
+  const protocols = flags.short && library === 'java' ? ['classic'] : LIBRARIES[library].protocols;
   const actorsOf = { [library]: await startActors(library) };
   if (titles.includes('hashes') && library === 'java') actorsOf.librdkafka = await startActors('librdkafka');
   const runs = titles.flatMap((title) =>

@@ -1,6 +1,6 @@
 /**
  * Correct applications in all three libraries run on a cluster while their instances and the brokers are restarted in
- * turn. There must be no warning. `--minutes N` sets the duration.
+ * turn. There must be no warning. `--minutes N` sets the duration, and `--libraries kafkajs,java` the clients.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -18,7 +18,8 @@ const INSTANCES = 3;
 const INSTANCE_RESTART_MS = 4000;
 const BROKER_RESTART_MS = 20_000;
 
-const { minutes } = parseArgs({ options: { minutes: { type: 'string', default: '30' } } }).values;
+const options = { minutes: { type: 'string', default: '30' }, libraries: { type: 'string' } };
+const { minutes, libraries: chosen } = parseArgs({ options }).values;
 const args = ['start', '--test', '--brokers', '3', '--set', 'samsa.fetch.max.wait.ms=500'];
 const samsa = spawn(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...args], {
   stdio: ['pipe', 'pipe', 'ignore'],
@@ -64,7 +65,7 @@ async function runApplication(actors, library, protocol, endMs) {
   console.log(`# ${name}: ${restarts} restarts, ${records} records`);
 }
 
-const libraries = Object.keys(LIBRARIES);
+const libraries = chosen?.split(',') ?? Object.keys(LIBRARIES);
 const processes = await Promise.all(libraries.map(startActors));
 try {
   await step(`${minutes} minutes of rolling restarts cause no warning`, async () => {
