@@ -1,6 +1,6 @@
 /** Checks that every file and function mentioned in `docs/architecture.md` or in a folder's README exists. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
@@ -11,7 +11,9 @@ const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 
 const text = ['docs/architecture.md', ...readmes].map((path) => readFileSync(join(root, path), 'utf8')).join('\n');
 const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [
   `/${folder}`,
-  ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `/${join(folder, path)}`),
+  ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
+    (path) => `/${folder}/${path.replaceAll(sep, '/')}`,
+  ),
 ]);
 
 /** The docs often give a path relative to the folder being described, so match by suffix. */

@@ -19,7 +19,8 @@ for (const path of [...tracked, 'dist']) {
   if (path !== '' && existsSync(join(root, path))) cpSync(join(root, path), join(clone, path), { recursive: true });
 }
 const dependencies = await installed('development-windows', root, ['--include=dev', '--os=win32', '--cpu=x64']);
-run('cp', ['-a', join(dependencies, 'node_modules'), clone]);
+// Hard links are much faster, but work only within one file system.
+run('sh', ['-c', 'cp -al "$@" || cp -a "$@"', 'sh', join(dependencies, 'node_modules'), clone]);
 
 const wine = new Wine(home);
 const env = { SAMSA_TEST_WINE: '1', NO_COLOR: '1' };

@@ -2,7 +2,7 @@
  * `npm run test:compat -- windows`: runs the Windows build under Wine, with clients on Linux. Needs root.
  *
  *   --minutes N   the length of the soak test (20)
- *   --only TEXT   selects scenarios by name
+ *   --only REGEX  selects scenarios by name
  *
  * Unlike Windows, Wine can rename a directory that has open files. The `windows` disk profile covers that rule.
  */
@@ -58,7 +58,7 @@ async function ready(command) {
 
 /** Runs a scenario with its own data directory and port. */
 async function each(name, work) {
-  if (!name.includes(options.only)) return;
+  if (!new RegExp(options.only).test(name)) return;
   const [data, port] = [windowsPath(mkdtempSync(join(home, 'data-'))), await freePort()];
   await scenario(`windows: ${name}`, () => work({ data, port, args: brokerArguments(data, port) }));
   for (const program of programs) await program.stop('SIGKILL');

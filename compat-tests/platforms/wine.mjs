@@ -13,7 +13,6 @@ const ENVIRONMENT = {
   PATH: '/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
-  WINEPREFIX: '/prefix',
   WINEDEBUG: '-all',
   WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
 };
@@ -24,6 +23,7 @@ export class Wine {
   #root = debianRoot('wine', ['wine64', 'wine', 'dash', 'coreutils']);
   #shared;
   #count = 0;
+  #prefix = '/prefix';
 
   /**
    * Starts Wine. When this process exits, all Windows programs are ended and `shared` is deleted.
@@ -41,17 +41,24 @@ export class Wine {
       this.#runNow('/usr/lib/wine/wine64', 'wineboot', '--init');
       this.#runNow('/usr/lib/wine/wineserver64', '--wait');
     });
+    // Use a copy of the prefix, so that concurrent suites have separate servers.
+    this.#prefix = `/prefix-${process.pid}`;
+    run('cp', ['-al', join(this.#root, 'prefix'), join(this.#root, this.#prefix)]);
+    rmSync(join(this.#root, this.#prefix, 'wineserver'), { force: true });
     // Keep the server, so that killing a program does not restart Wine.
     this.#runNow('/usr/lib/wine/wineserver64', '--persistent');
     process.once('exit', () => {
       this.#runNow('/usr/lib/wine/wineserver64', '--kill');
-      rmSync(shared, { recursive: true, force: true });
+      for (const path of [shared, join(this.#root, this.#prefix)]) rmSync(path, { recursive: true, force: true });
     });
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
   }
 
   #runNow(...command) {
-    run('unshare', inRoot(this.#root, this.#shared, '/', command), { env: ENVIRONMENT, stdio: 'ignore' });
+    run('unshare', inRoot(this.#root, this.#shared, '/', command), {
+      env: { ...ENVIRONMENT, WINEPREFIX: this.#prefix },
+      stdio: 'ignore',
+    });
   }
 
   /**
@@ -62,7 +69,7 @@ export class Wine {
     const path = join(this.#shared, 'output', String(this.#count++));
     const output = openSync(path, 'a');
     const child = spawn('unshare', inRoot(this.#root, this.#shared, cwd, ['/usr/lib/wine/wine64', ...command]), {
-      env: { ...ENVIRONMENT, ...env },
+      env: { ...ENVIRONMENT, WINEPREFIX: this.#prefix, ...env },
       stdio: ['ignore', output, output],
     });
     closeSync(output);

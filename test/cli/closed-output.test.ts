@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
+import { isWindows } from '../support/platform.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { cli } from './commands/support.ts';
 
@@ -21,7 +22,8 @@ async function pipedToHead(args: readonly string[], input = ''): Promise<{ line:
   return { line, code };
 }
 
-describe('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
+// The pipeline needs a POSIX shell.
+describe.skipIf(isWindows)('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
   test.each(['consume t', 'consume t --json', 'consume t -G readers', 'tail t'])(
     'samsa %s exits with code 0',
     async (command) => {

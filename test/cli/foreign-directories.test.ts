@@ -38,7 +38,7 @@ test.each([
   const before = entries();
   const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);
   expect(output).toContain(
-    `refusing to format ${cwd}/data, which contains files that do not belong to a broker: postgres-16, run-1.`,
+    `refusing to format ${join(cwd, 'data')}, which contains files that do not belong to a broker: postgres-16, run-1.`,
   );
   expect(code).toBe(exitCode);
   expect(entries()).toEqual(before);
@@ -69,11 +69,11 @@ test.each(['data', 'data/node1'])(
   async (directory) => {
     const { cwd, samsa } = project([]);
     await (await startTestBroker({ 'log.dirs': join(cwd, directory) }, cwd)).broker.stop();
-    expect((await samsa('info')).output).toContain(`Found log directory:\n  ${cwd}/data\n`);
+    expect((await samsa('info')).output).toContain(`Found log directory:\n  ${join(cwd, 'data')}\n`);
   },
 );
 
 test('./data is not used as the default directory if it holds Apache Kafka data', async () => {
   const { cwd, samsa } = project(['data/meta.properties', 'data/recovery-point-offset-checkpoint']);
-  expect((await samsa('info')).output).toContain(`${cwd}/samsa-data does not exist`);
+  expect((await samsa('info')).output).toContain(`${join(cwd, 'samsa-data')} does not exist`);
 });

@@ -15,6 +15,7 @@ import {
 import { parseCheckpoint } from '../../src/broker/raft/checkpoint.ts';
 import { type FormatArguments, format, info, parseScramArgument } from '../../src/cli/format.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
+import { isWindows } from '../support/platform.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
@@ -91,8 +92,8 @@ describe('samsa format', () => {
     expect(await run()).toBe(0);
     const level = metadataVersionName(NEW_CLUSTER_VERSION);
     expect(out).toBe(
-      `Formatting dynamic metadata voter directory ${directory}/a with metadata.version ${level}.\n` +
-        `Formatting data directory ${directory}/b with metadata.version ${level}.\n`,
+      `Formatting dynamic metadata voter directory ${join(directory, 'a')} with metadata.version ${level}.\n` +
+        `Formatting data directory ${join(directory, 'b')} with metadata.version ${level}.\n`,
     );
     const properties = readMetaProperties(new NodeFileSystem(), join(directory, 'a'))!;
     expect(properties).toMatchObject({ clusterId: CLUSTER, nodeId: 1 });
@@ -153,7 +154,8 @@ describe('samsa format', () => {
   it('rejects a directory in use by a broker, even an unformatted one', async () => {
     const { broker } = await startTestBroker({ 'log.dirs': `${directory}/a` }, directory);
     expect(await run({ ignoreFormatted: true, clusterId: broker.clusterId })).toBe(1);
-    expect(err).toMatch(new RegExp(`^samsa: ${directory}/a is in use by another broker .*; stop it`));
+    expect(err).toContain(`samsa: ${join(directory, 'a')} is in use by another broker `);
+    expect(err).toMatch(/^samsa: .*; stop it/);
     expect(existsSync(join(directory, 'b'))).toBe(false);
     await broker.stop();
     expect(await run({ ignoreFormatted: true, clusterId: broker.clusterId })).toBe(0);
@@ -163,7 +165,8 @@ describe('samsa format', () => {
   it('reports which directory it could not create, and removes the directories that it had already created', async () => {
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
-    expect(err).toMatch(new RegExp(`^samsa: the log directory ${directory}/b cannot be used: E`));
+    expect(err).toMatch(/^samsa: the log directory /);
+    expect(err).toContain(`directory ${join(directory, 'b')} cannot be used: E`);
     expect(existsSync(join(directory, 'a'))).toBe(false);
   });
 
@@ -182,7 +185,8 @@ describe('samsa format', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('never removes a lock held by another process', async () => {
+  it('never removes a lock held by another process', async ({ skip }) => {
+    skip(isWindows, 'the other process needs fcntl');
     const other = spawn(process.execPath, ['-e', LOCKS_AGAIN_AND_AGAIN, join(directory, 'a')]);
     const says = once(other.stdout, 'data').then(([line]) => String(line).trim());
     let isOver = false;
@@ -249,7 +253,7 @@ describe('samsa format', () => {
   it('leaves formatted directories unchanged', async () => {
     expect(await run({}, [`log.dirs=${directory}/a`])).toBe(0);
     expect(await run()).toBe(1);
-    expect(err).toContain(`Log directory ${directory}/a is already formatted. Use --ignore-formatted`);
+    expect(err).toContain(`Log directory ${join(directory, 'a')} is already formatted. Use --ignore-formatted`);
     expect(await run({ ignoreFormatted: true, clusterId: DIRECTORY })).toBe(1);
     expect(err).toContain(`belongs to cluster ${CLUSTER}`);
     expect(await run({ ignoreFormatted: true })).toBe(0);
@@ -259,7 +263,7 @@ describe('samsa format', () => {
 
   it('creates directories that samsa info can describe', async () => {
     expect(await info(options())).toBe(1);
-    expect(out).toContain(`${directory}/a does not exist`);
+    expect(out).toContain(`${join(directory, 'a')} does not exist`);
     await run();
     out = '';
     expect(await info(options())).toBe(0);

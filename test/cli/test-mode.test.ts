@@ -19,6 +19,7 @@ import { startBroker } from '../../src/index.ts';
 import '../../src/embedded/cluster/launch-cluster.ts';
 import '../../src/services/http/server/http-server.ts';
 import * as api from '../support/apis.ts';
+import { isWindows } from '../support/platform.ts';
 import { RawClient } from '../support/raw-client.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -290,7 +291,8 @@ describe('test mode with a cluster', () => {
 });
 
 describe('the test mode process', () => {
-  test('exits and removes its data when its parent is killed with SIGKILL', async () => {
+  test('exits and removes its data when its parent is killed with SIGKILL', async ({ skip }) => {
+    skip(isWindows, 'needs a POSIX shell as the parent');
     const home = mkdtempSync(join(tmpdir(), 'samsa-parent-'));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
     // KAFKA_HOST would make startup fail outside test mode.

@@ -18,7 +18,10 @@ export function temporaryDirectory(): string {
 
 export function filesIn(directory: string, suffix: string): string[] {
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  return paths.filter((path) => path.endsWith(suffix)).sort();
+  return paths
+    .filter((path) => path.endsWith(suffix))
+    .map((path) => path.replaceAll('\\', '/'))
+    .sort();
 }
 
 export async function startNode(options: Parameters<typeof startBroker>[0] = {}) {

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { commandArguments, isStart, runFirstScripts, startArguments } from '../../../deploy/image/container.mjs';
 import { container } from '../../support/container.ts';
+import { isWindows } from '../../support/platform.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const project = join(import.meta.dirname, '../../..');
@@ -84,7 +85,8 @@ describe('the start command', () => {
   });
 });
 
-describe('Bitnami init scripts', () => {
+// Needs a POSIX shell or symbolic links, as in the image.
+describe.skipIf(isWindows)('Bitnami init scripts', () => {
   function withScript(text: string, hasShell = true): string {
     const root = container(['/bitnami/kafka'], { '/docker-entrypoint-initdb.d/first.sh': text, '/bin/keep': '' });
     if (hasShell) symlinkSync('/bin/sh', join(root, 'bin', 'sh'));
@@ -113,7 +115,8 @@ test('both images in the Dockerfile have the same settings', () => {
   expect(without).toContain('USER 1000:0');
 });
 
-describe('the Kafka tools used by health checks and scripts', () => {
+// Needs a POSIX shell or symbolic links, as in the image.
+describe.skipIf(isWindows)('the Kafka tools used by health checks and scripts', () => {
   async function tools() {
     const { broker } = await startTestBroker({ listeners: 'PLAINTEXT://127.0.0.1:0' });
     const root = container([], { '/bin/samsa': '' });
@@ -162,7 +165,8 @@ describe('the Kafka tools used by health checks and scripts', () => {
   });
 });
 
-describe('the Docker build context', () => {
+// Needs a POSIX shell or symbolic links, as in the image.
+describe.skipIf(isWindows)('the Docker build context', () => {
   const lines = readFileSync(join(project, '.dockerignore'), 'utf8').split('\n');
   const [everything, ...kept] = lines.filter((line) => line !== '' && !line.startsWith('#'));
 
