@@ -29,8 +29,13 @@ class Directory<F> {
   }
 }
 
-/** On Windows, both `/` and `\` are path separators. */
-const SEPARATOR = sep === '/' ? '/' : /[/\\]/;
+/**
+ * Spells a path as on Linux. The in-memory disk has no drives, so on Windows `/data` is the same directory as the
+ * `C:\data` that it resolves to.
+ */
+export function posixPath(path: string): string {
+  return sep === '/' ? path : path.replace(/^[a-z]:/i, '').replaceAll(sep, '/');
+}
 
 export class DirectoryTree<F extends object> {
   readonly #tracksDurability: boolean;
@@ -139,7 +144,7 @@ export class DirectoryTree<F extends object> {
     applyEdit(directory.entries, edit);
     if (!this.#tracksDurability) return;
     // The top-level directories are mount points, which survive a crash.
-    if (names.every(isDrive)) applyEdit(directory.flushed, edit);
+    if (names.length === 0) applyEdit(directory.flushed, edit);
     else directory.unflushed.push(edit);
   }
 
@@ -160,16 +165,13 @@ export class DirectoryTree<F extends object> {
 
 /** The top-level directory that contains `path`. Each such directory is a separate disk. */
 export function mountPointOf(path: string): string {
-  const names = namesOf(path);
-  return names.slice(0, isDrive(names[0] ?? '') ? 2 : 1).join('/');
-}
-
-function isDrive(name: string): boolean {
-  return name.endsWith(':');
+  return namesOf(path)[0] ?? '';
 }
 
 function namesOf(path: string): string[] {
-  return path.split(SEPARATOR).filter((name) => name !== '');
+  return posixPath(path)
+    .split('/')
+    .filter((name) => name !== '');
 }
 
 function applyEdit<F>(entries: Map<string, Entry<F>>, edit: Edit<F>): void {

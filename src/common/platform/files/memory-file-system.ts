@@ -12,7 +12,7 @@ import { dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 import { type Random, seededRandom } from '../random.ts';
 import { now } from '../real-time.ts';
-import { DirectoryTree, mountPointOf } from './directory-tree.ts';
+import { DirectoryTree, mountPointOf, posixPath } from './directory-tree.ts';
 import { type FileLock, LockHeldError } from './file-lock.ts';
 import type {
   DirectoryEntry,
@@ -41,7 +41,7 @@ export type FileOperation =
 
 export interface Fault {
   readonly operation: FileOperation;
-  /** Matches the paths on which the operation fails. Default: all paths. */
+  /** Matches the paths on which the operation fails, spelled as on Linux. Default: all paths. */
   readonly path?: RegExp;
   /** The error code, such as ENOSPC or EIO. */
   readonly code: string;
@@ -442,7 +442,7 @@ export class MemoryFileSystem implements FileSystem {
     if (this.isPoweredOff) throw failure('EIO', path);
     for (const [fault, count] of this.#faults) {
       if (fault.operation !== operation || count >= (fault.times ?? Number.POSITIVE_INFINITY)) continue;
-      if (fault.path !== undefined && !fault.path.test(path)) continue;
+      if (fault.path !== undefined && !fault.path.test(posixPath(path))) continue;
       this.#faults.set(fault, count + 1);
       fault.onStruck?.();
       throw failure(fault.code, path);
