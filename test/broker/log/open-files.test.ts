@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OpenFiles, SharedFile } from '../../../src/broker/log/segments/open-files.ts';
@@ -121,7 +120,7 @@ describe('the cache of open files', () => {
         await Promise.all(running);
         await Promise.all(shared.map((each) => each.close()));
         // Under a disk profile, the close that follows a file's last use takes longer.
-        if (process.env.SAMSA_TEST_DISK) await setImmediate();
+        if (process.env.SAMSA_TEST_DISK) await new Promise((resolve) => setImmediate(resolve));
         expect(state.most).toBeLessThanOrEqual(max);
         expect([state.open, files.count]).toEqual([0, 0]);
       }),
