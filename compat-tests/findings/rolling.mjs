@@ -17,6 +17,7 @@ const INSTANCES = 3;
 /** Much faster than any deployment, to provoke the rebalance and poison pill detectors. */
 const INSTANCE_RESTART_MS = 4000;
 const BROKER_RESTART_MS = 20_000;
+const GRACE_MS = 30_000;
 
 const options = { minutes: { type: 'string', default: '30' }, libraries: { type: 'string' } };
 const { minutes, libraries: chosen } = parseArgs({ options }).values;
@@ -32,6 +33,11 @@ async function control(method, path, body) {
   const response = await fetch(`${controlUrl}${path}`, { method, ...init });
   assert.ok(response.ok, `${method} ${path}: ${response.status}`);
   return response.status === 204 ? undefined : response.json();
+}
+
+/** Like a deployment, this goes on after a grace period. kafkajs can hang if it disconnects while it is restarting. */
+function stop(actor) {
+  return Promise.race([actor.stop().catch(() => {}), sleep(GRACE_MS)]);
 }
 
 async function runApplication(actors, library, protocol, endMs) {
@@ -54,11 +60,11 @@ async function runApplication(actors, library, protocol, endMs) {
   for (; performance.now() < endMs; restarts++) {
     await sleep(INSTANCE_RESTART_MS);
     const at = restarts % INSTANCES;
-    await instances[at].stop();
+    await stop(instances[at]);
     records += instances[at].count('record');
     instances[at] = actors.start(consuming(at));
     if (at > 0) continue;
-    await producer.stop();
+    await stop(producer);
     producer = actors.start(producing);
   }
   assert.ok(records > 0, `${name} has received nothing`);
