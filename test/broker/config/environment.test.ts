@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -87,7 +87,7 @@ describe('Bitnami image variables', () => {
     expect(config).toMatchObject({
       nodeId: 0,
       clusterId: 'abcdefghijklmnopqrstuv',
-      logDirs: ['/data/kafka'],
+      logDirs: [resolve('/data/kafka')],
       advertisedListeners: [{ name: 'PLAINTEXT', host: 'kafka.example', port: 19092 }],
     });
     expect(config.original('listener.name.sasl_ssl.ssl.client.auth')).toBe('none');

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { ConfigError } from '../../../src/common/config/config-error.ts';
@@ -61,7 +61,7 @@ describe('loadBrokerConfig', () => {
       ],
       advertisedListeners: [{ name: 'PLAINTEXT', host: 'localhost', port: 9092 }],
       interBrokerListenerName: 'PLAINTEXT',
-      logDirs: ['/tmp/kraft-combined-logs'],
+      logDirs: [resolve('/tmp/kraft-combined-logs')],
       offsetsTopicReplicationFactor: 1,
     });
     expect(config.original('offsets.topic.replication.factor')).toBe('1');
@@ -262,7 +262,7 @@ describe('startup fails with a descriptive error', () => {
       /^group\.consumer\.assignors contains a\.B\. Samsa supports only uniform and range\.$/,
     ],
     [['group.share.assignors=simple,a.B'], /^group\.share\.assignors must have exactly one assignor, but it has 2\.$/],
-    [['log.dirs=/a,/b,/a/../a'], /lists the directory \/a twice/],
+    [['log.dirs=/a,/b,/a/../a'], /lists the directory (\w:)?[/\\]a twice/],
   ])('%j', (set, message) => {
     expect(() => loadBrokerConfig({ set })).toThrow(
       expect.objectContaining({ message: expect.stringMatching(message) }),
@@ -309,7 +309,10 @@ describe('startup', () => {
     ['Windows line endings', text.replaceAll('\n', '\r\n')],
     ['classic Mac line endings', text.replaceAll('\n', '\r')],
   ])('accepts a config file with %s', (_, content) => {
-    expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({ nodeId: 4, logDirs: ['/data/kafka'] });
+    expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({
+      nodeId: 4,
+      logDirs: [resolve('/data/kafka')],
+    });
   });
 
   test('strips the trailing carriage returns that Windows env files leave in variable values', () => {
@@ -320,7 +323,7 @@ describe('startup', () => {
     };
     const { config } = loadBrokerConfig({ env });
     expect(config).toMatchObject({
-      metadataLogDir: '/data/meta',
+      metadataLogDir: resolve('/data/meta'),
       brokerRack: 'a',
       clusterId: '5L6g3nShT-eMCtK--X86sw',
     });
