@@ -356,16 +356,16 @@ export class LogState {
     // List the first segment before it has a successor. Otherwise, losing it would look like retention.
     if (this.#segments.size === 1)
       await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts));
+    if (!old.isActive) await old.activate();
+    // Trim the old segment's preallocated space before the next segment exists, because recovery treats
+    // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
+    // too, because no later flush would do so.
+    await old.trim(this.#recoveryPoint >= this.#logEndOffset);
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
     });
     await created.activate(this.#preallocateBytes);
-    if (!old.isActive) await old.activate();
-    // Trim the old segment's preallocated space before any later append is acknowledged, because recovery treats
-    // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
-    // too, because no later flush would do so.
-    await old.trim(this.#recoveryPoint >= this.#logEndOffset);
     old.seal();
     this.#sealing.add(old);
     this.#segments.set(baseOffset, created);

@@ -3,6 +3,7 @@
  * unrelated directory such as `postgres-16` can look like a partition, and operators may keep backups next to segments
  * (ADR 0068).
  */
+import { dirname } from 'node:path';
 import { codeOf } from '../../../common/platform/failure.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -62,6 +63,8 @@ export async function removeLogFiles(fs: FileSystem, directory: string, logger: 
     if (codeOf(error) === 'ENOENT') return [];
     throw error;
   });
+  // The rename must be durable first. Otherwise a power failure could bring back a half-deleted log under its old name.
+  if (entries.length > 0) await fs.syncDirectory(dirname(directory));
   const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
   const removable = own.filter(({ name }) => offsetOfKept(name, '.lost') === undefined);
   if (removable.length === entries.length) return fs.remove(directory);
