@@ -22,6 +22,12 @@ async function pipedToHead(args: readonly string[], input = ''): Promise<{ line:
   return { line, code };
 }
 
+test('an uncaught error is printed when standard error is a pipe', async () => {
+  const crash = "data:text/javascript,process.once('beforeExit', () => { throw new Error('planted'); })";
+  const child = spawn(process.execPath, ['--import', crash, MAIN, '--version']);
+  expect(await text(child.stderr)).toContain('Error: planted');
+});
+
 // The pipeline needs a POSIX shell.
 describe.skipIf(isWindows)('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
   test.each(['consume t', 'consume t --json', 'consume t -G readers', 'tail t'])(
