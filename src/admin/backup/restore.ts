@@ -23,7 +23,7 @@ import {
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult, someOf } from '../copy/account.ts';
 import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
-import { type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
+import { type GroupConfigs, incompleteQueues, topicsOfLocalQueues } from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
@@ -134,6 +134,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const targets = selectTargets(source, options, account);
   await checkMirrorSupport(cluster);
   const { unfinished, isPromoting } = await findUnfinished(cluster, targets);
+  if (!isPromoting) await checkLocalQueues(cluster, targets, options);
   const missing: NewMirrorTopic[] = [];
   for (const { topic } of targets.filter((each) => !isPromoting && !unfinished.has(each.topic.name))) {
     const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
@@ -219,12 +220,36 @@ async function withoutLocalGroups(
   { note }: Account,
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
-  const others = new Set((await cluster.retrying(() => cluster.metadata(null))).topics.map(({ name }) => name!));
-  for (const { topic } of targets) others.delete(topic.name);
+  const others = new Set(await otherTopics(cluster, targets));
   const local = new Set((await readGroupOffsets(cluster, others)).map(({ group }) => group));
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
   if (kept.length > 0) note(`groups that consume other topics of this cluster keep their configs: ${someOf(kept)}`);
   return archived.filter(({ group }) => !local.has(group));
+}
+
+/**
+ * Rejects if a topic that the operator has not named would become part of one of this cluster's queues. An edited
+ * archive could otherwise add jobs to that queue, and let its editor read the failed ones (ADR 0127).
+ */
+async function checkLocalQueues(
+  cluster: Cluster,
+  targets: readonly Target[],
+  { topics = [], renames }: RestoreOptions,
+) {
+  const named = new Set([...topics, ...(renames?.values() ?? [])]);
+  const unnamed = targets.map(({ topic }) => topic.name).filter((name) => !named.has(name));
+  const reserved = await topicsOfLocalQueues(cluster, unnamed, await otherTopics(cluster, targets));
+  if (reserved.size === 0) return;
+  throw new BackupError(
+    `${someOf(reserved)} would change a queue of this cluster. If that is intended, give the full name in --topics; ` +
+      'otherwise, select only the other topics',
+  );
+}
+
+async function otherTopics(cluster: Cluster, targets: readonly Target[]): Promise<string[]> {
+  const restored = new Set(targets.map(({ topic }) => topic.name));
+  const { topics } = await cluster.retrying(() => cluster.metadata(null));
+  return topics.map(({ name }) => name!).filter((name) => !restored.has(name));
 }
 
 function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, omit, note }: Account): Target[] {

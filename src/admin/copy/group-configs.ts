@@ -1,11 +1,11 @@
 /** Reads group configs, which hold a queue's settings, and finds the topics that a queue needs besides its own. */
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { retryTopicOf } from '../../../protocol/scheduling.ts';
+import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
-import type { GroupOffset } from './group-offsets.ts';
+import { type GroupOffset, readGroupOffsets } from './group-offsets.ts';
 import { valuesOf } from './topics.ts';
 
 export interface GroupConfigs {
@@ -17,6 +17,24 @@ export interface GroupConfigs {
 export async function configsOfGroup(cluster: Cluster, name: string): Promise<Record<string, string>> {
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name });
   return valuesOf(configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG));
+}
+
+/**
+ * Returns those of the new topics that would put jobs into a queue that consumes the cluster's own topics, or would
+ * resolve the dead letters in one of those topics.
+ */
+export async function topicsOfLocalQueues(
+  cluster: Cluster,
+  newTopics: readonly string[],
+  localTopics: readonly string[],
+): Promise<Set<string>> {
+  const hasRetries = newTopics.some((name) => name.startsWith(RETRY_TOPIC_PREFIX));
+  const offsets = hasRetries ? await readGroupOffsets(cluster, new Set(localTopics)) : [];
+  const reserved = new Set([
+    ...offsets.filter(({ isShareGroup }) => isShareGroup).map(({ group }) => retryTopicOf(group)),
+    ...localTopics.map((topic) => resolvedTopicOf({ topic })),
+  ]);
+  return new Set(newTopics.filter((name) => reserved.has(name)));
 }
 
 /**

@@ -74,7 +74,7 @@ export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<str
  */
 async function queuePositions(cluster: Cluster, group: string, topics: ReadonlySet<string>) {
   const read = async () =>
-    (await shareOffsets(cluster, group)).filter(({ topic, offset }) => offset !== null && topics.has(topic));
+    (await shareOffsets(cluster, group, topics)).filter(({ topic, offset }) => offset !== null && topics.has(topic));
   const partitions = await read();
   const led = await deliveriesOf(cluster, group, partitions, { asksStates: true });
   // Apache Kafka's leaders do not report positions. But if a partition has no lag, then everything below an end offset

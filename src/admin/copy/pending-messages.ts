@@ -8,6 +8,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { controlType } from '../../../protocol/records/control.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { deliveryKey, deliveryValue, messageKey, SchedulerRecordType } from '../../../protocol/scheduler-log.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
@@ -21,6 +22,8 @@ import { sendMirrorOperation } from '../mirror/partition-writer.ts';
 const MAX_PENDING = 2 ** 21;
 /** A delivery has at most 500 messages. */
 const MAX_DELIVERY_BYTES = 8 * 1024;
+/** The largest batches of a scheduler have a few ten thousand tombstones. */
+const MAX_BATCH_RECORDS = 200_000;
 const REQUEST_BYTES = 512 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
 /** A key or value starts with an int16. */
@@ -93,7 +96,7 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
   for await (const chunk of log.read()) {
     for (const batch of chunk) {
       const isBeforeCut = log.isBeforeCut(batch);
-      for (const record of inlineRecords(batch)) {
+      for (const record of schedulerRecords(batch)) {
         if (batch.isControl) {
           if (isBeforeCut) endTransaction(batch, record);
         } else if (typeOf(record) === SchedulerRecordType.MESSAGE) {
@@ -106,6 +109,24 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
   }
   for (const [id, delivery] of inDoubt) if (await delivery.copy.has(delivery)) pending.delete(id);
   return Float64Array.from(pending.values()).sort();
+}
+
+/**
+ * Decodes a batch of an untrusted log on the event loop. A scheduler uses neither compression nor record headers, with
+ * which one response could take minutes and gigabytes to decode.
+ */
+function schedulerRecords(batch: BatchView): Iterable<Record> {
+  if (batch.magic >= 2 && batch.compression === 'none' && batch.count <= MAX_BATCH_RECORDS && !hasHeaders(batch))
+    return inlineRecords(batch);
+  throw new KafkaError(
+    'INVALID_RECORD',
+    `refusing to copy delayed messages from a batch that no scheduler has written, at offset ${batch.lastOffset}`,
+  );
+}
+
+function hasHeaders(batch: BatchView): boolean {
+  for (const cursor = new RecordCursor(batch); cursor.next(); ) if (cursor.objects > 1) return true;
+  return false;
 }
 
 function tooMany(): KafkaError {
@@ -136,7 +157,7 @@ export async function copyPending(
     for (const batch of chunk) {
       while (offsets[next]! < batch.baseOffset) next++;
       if (batch.isControl || !(offsets[next]! < batch.nextOffset)) continue;
-      for (const { offset, key, value } of inlineRecords(batch)) {
+      for (const { offset, key, value } of schedulerRecords(batch)) {
         while (offsets[next]! < offset) next++;
         const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
         if (!place) continue;

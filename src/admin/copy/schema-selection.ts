@@ -5,6 +5,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import { someOf } from './account.ts';
+import { areInConflict } from './schemas.ts';
 
 export interface SchemaScope {
   /** Whether a topic is copied. Undefined if all topics are. */
@@ -30,7 +31,6 @@ interface Entry {
   readonly subject: string | null;
   readonly version: number;
   readonly isLive: boolean;
-  readonly id: unknown;
   readonly references: readonly string[];
 }
 
@@ -47,19 +47,25 @@ export function selectSchemas(
   const latest = byKey(entries);
   const local = byKey(destination.flatMap(entryOf));
   const own = new Set<string>();
-  for (const { type, subject, record } of local.values()) {
-    if (type === 'SCHEMA' && subject !== null && record.value !== null && !isCopy(subject)) own.add(subject);
+  // Registries serialize the same key differently, so a version is identified by its parsed key.
+  const ownVersions = new Map<string, SchemaRecord>();
+  for (const { type, subject, version, record } of local.values()) {
+    if (type !== 'SCHEMA' || subject === null || !record.value || isCopy(subject)) continue;
+    own.add(subject);
+    ownVersions.set(`${version} ${subject}`, record);
   }
+  const conflicts: SchemaRecord[] = [];
   const selected = selectedSubjects(entries, selectsTopic);
   const deletedUpTo = new Map<string | null, number>();
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const skipped = new Set<string>();
-  for (const [key, { type, subject, version, isLive, id, record }] of latest) {
-    const current = local.get(key);
+  for (const [key, { type, subject, version, isLive, record }] of latest) {
+    const ownVersion = type === 'SCHEMA' ? ownVersions.get(`${version} ${subject}`) : undefined;
+    const current = ownVersion ?? local.get(key)?.record;
     const skip = (names: Set<string>, name: string): void => {
       skipped.add(key);
-      if (record.value !== (current?.record.value ?? null)) names.add(name);
+      if (record.value !== (current?.value ?? null)) names.add(name);
     };
     if (HARMLESS_TYPES.includes(type)) continue;
     if (subject === null) {
@@ -68,9 +74,12 @@ export function selectSchemas(
     } else if (!selected.has(subject)) {
       skip(unselected, subject);
     } else if (own.has(subject)) {
-      // Only add versions to such a subject. A version that conflicts is kept, so that `addSchemas` reports it.
+      // Only add versions to such a subject. A version that conflicts is passed on without its history, so that
+      // `addSchemas` reports it instead of taking this cluster's version for an earlier copy.
       const isWanted = type === 'SCHEMA' && isLive && !(version <= deletedUpTo.get(subject)!);
-      if (!isWanted || (current?.id === id && current?.isLive === false)) skip(protectedSubjects, subject);
+      if (!isWanted || ownVersion !== undefined) skip(protectedSubjects, subject);
+      if (isWanted && ownVersion !== undefined && areInConflict(record, ownVersion))
+        conflicts.push({ key: ownVersion.key, value: record.value });
     }
   }
   const sentences = [
@@ -85,7 +94,7 @@ export function selectSchemas(
     ],
   ] as const;
   return {
-    records: entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)),
+    records: [...entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
     subjects: [...selected].filter((subject) => !own.has(subject)),
     notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
   };
@@ -135,8 +144,8 @@ function entryOf(record: SchemaRecord): Entry[] {
         type: key.keytype,
         subject,
         version: Number(key.version ?? value.version),
-        isLive: record.value !== null && value.deleted !== true,
-        id: value.id,
+        // Karapace writes an empty value as a tombstone.
+        isLive: Boolean(record.value) && value.deleted !== true,
         references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
       },
     ];

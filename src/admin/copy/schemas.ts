@@ -150,6 +150,12 @@ function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
   }
 }
 
+/** Whether both records define a schema, and differ in its ID or content. */
+export function areInConflict(one: SchemaRecord, other: SchemaRecord): boolean {
+  const [a, b] = [schemaIn(one), schemaIn(other)];
+  return a !== undefined && b !== undefined && (a.id !== b.id || a.content !== b.content);
+}
+
 function byId({ id, content }: Schema): [string, string] {
   return [id, content];
 }

@@ -68,9 +68,10 @@ export class AclSync {
   /**
    * Applies the source's ACLs on one resource type, and deletes the copies of those that the source has revoked.
    * @param mirrored the resources of this type that belong to the mirror
+   * @param isLocal whether a resource is this cluster's own. If it once was the mirror's, it gets no further ACLs.
    * @returns the number of the source's ACLs that are now in effect
    */
-  async copy(resourceType: number, mirrored: readonly string[]): Promise<number> {
+  async copy(resourceType: number, mirrored: readonly string[], isLocal: (name: string) => boolean): Promise<number> {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
     if (acls === undefined) return 0;
     const local = this.#localAcls.filter((acl) => acl.resourceType === resourceType);
@@ -81,10 +82,12 @@ export class AclSync {
       ...mirrored,
       ...previous.filter((acl) => !isPattern(acl)).map(({ resourceName }) => resourceName),
     ]);
+    const existing = new Set(local.map(aclKey));
+    const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
     let comparisons = 0;
     for (const acl of acls) {
-      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) copies.push(copy);
+      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names).filter(mayCopy)) copies.push(copy);
       if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
       if (copies.length <= MAX_COPIES && comparisons <= MAX_COMPARISONS) continue;
       const advice = 'start the mirror with --all-acls or --no-acls';
@@ -96,7 +99,6 @@ export class AclSync {
     const kept = new Set(copies.map(aclKey));
     const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
-    const existing = new Set(local.map(aclKey));
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
     await addAcls(
       this.#destination,

@@ -35,9 +35,9 @@ interface GroupSync {
 
 /**
  * Copies group configs and offsets. A copied offset never points past the mirrored records.
- * @returns the groups that belong to the mirror, excluding those that also consume other topics in this cluster
+ * @returns the groups that belong to the mirror, and apart from them those that consume other topics in this cluster
  */
-export async function syncGroups(sync: GroupSync): Promise<string[]> {
+export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
   const offsets = await readGroupOffsets(source, topics);
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
@@ -70,7 +70,7 @@ export async function syncGroups(sync: GroupSync): Promise<string[]> {
     notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
   }
   if (ends.failure !== undefined) throw ends.failure;
-  return [...groups].filter((group) => !shared.has(group));
+  return { groups: [...groups].filter((group) => !shared.has(group)), shared };
 }
 
 /** Returns those of the groups that have ever had members in a cluster. The others were only given offsets. */

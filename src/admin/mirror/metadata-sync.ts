@@ -8,15 +8,13 @@ import {
   LATEST_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
-import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { readTopics, type TopicDefinition } from '../copy/topics.ts';
@@ -90,8 +88,8 @@ export class MetadataSync {
     const result: SyncResult = { problems: [], notes: [], copied: { groups: 0, acls: 0, subjects: 0 } };
     const attempt = <T>(what: string, step: Promise<T>) =>
       step.catch((failure) => void result.problems.push(`${what}: ${reasonOf(failure)}`));
-    const copyAcls = async (resourceType: number, resources: readonly string[]): Promise<void> => {
-      result.copied.acls += (await attempt('ACLs', this.#acls.copy(resourceType, resources))) ?? 0;
+    const copyAcls = async (...args: Parameters<AclSync['copy']>): Promise<void> => {
+      result.copied.acls += (await attempt('ACLs', this.#acls.copy(...args))) ?? 0;
     };
     const selects = selectsTopic(definition);
     const leftOut = new Set<string>();
@@ -106,8 +104,9 @@ export class MetadataSync {
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
     const added = names(topics).filter((name) => localTopic(name) === undefined);
     await attempt('ACLs', this.#acls.read(result.notes));
-    await copyAcls(ResourceType.TOPIC, [...this.#ownTopics(), ...added]);
-    await copyAcls(ResourceType.TRANSACTIONAL_ID, []);
+    const foreign = new Set(this.#foreignTopics());
+    await copyAcls(ResourceType.TOPIC, [...this.#ownTopics(), ...added], (topic) => foreign.has(topic));
+    await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
     for (const topic of topics) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
     const sync = {
@@ -120,9 +119,9 @@ export class MetadataSync {
       isLeftOut: (topic: string) => leftOut.has(topic),
       notes: result.notes,
     };
-    const groups = (await attempt('group offsets', syncGroups(sync))) ?? [];
+    const { groups = [], shared } = (await attempt('group offsets', syncGroups(sync))) ?? {};
     result.copied.groups = groups.length;
-    await copyAcls(ResourceType.GROUP, groups);
+    await copyAcls(ResourceType.GROUP, groups, (group) => shared?.has(group) ?? true);
     if (result.problems.length === 0) this.#ledger.adopts = false;
     const listed = new Set(names(topics));
     await attempt('deleted topics', this.#findDeleted(this.#ownTopics().filter((name) => !listed.has(name))));
@@ -166,26 +165,12 @@ export class MetadataSync {
     for (const name of missing) this.#missingSinceMs.set(name, previous.get(name) ?? this.#checkedAtMs);
   }
 
-  /**
-   * Removes new topics that would put jobs into a queue that consumes this cluster's own topics, or would resolve the
-   * dead letters in one of those topics.
-   */
   async #withoutForeignQueues(topics: readonly TopicDefinition[], { notes }: SyncResult): Promise<TopicDefinition[]> {
-    const { destination, localTopic, localTopicNames } = this.#options;
-    const own = new Set(this.#ownTopics());
-    const foreign = localTopicNames().filter((name) => !own.has(name));
-    const isNew = (name: string): boolean => localTopic(name) === undefined;
-    const hasRetries = topics.some(({ name }) => name.startsWith(RETRY_TOPIC_PREFIX) && isNew(name));
-    const queues = hasRetries ? await readGroupOffsets(destination, new Set(foreign)) : [];
-    const reserved = new Set([
-      ...queues.filter(({ isShareGroup }) => isShareGroup).map(({ group }) => retryTopicOf(group)),
-      ...foreign.map((topic) => resolvedTopicOf({ topic })),
-    ]);
-    return topics.filter(({ name }) => {
-      if (!reserved.has(name) || !isNew(name)) return true;
-      notes.push(`${name} is not copied, because it would change a queue of this cluster`);
-      return false;
-    });
+    const { destination, localTopic } = this.#options;
+    const added = topics.map(({ name }) => name).filter((name) => localTopic(name) === undefined);
+    const reserved = await topicsOfLocalQueues(destination, added, this.#foreignTopics());
+    for (const name of reserved) notes.push(`${name} is not copied, because it would change a queue of this cluster`);
+    return topics.filter(({ name }) => !reserved.has(name));
   }
 
   #checkPartitionCount(topics: readonly TopicDefinition[]): void {
@@ -200,6 +185,12 @@ export class MetadataSync {
   #ownTopics(): string[] {
     const { mirror, localTopic, localTopicNames } = this.#options;
     return localTopicNames().filter((name) => mirrorTopicState(localTopic(name)!.configs)?.mirror === mirror);
+  }
+
+  /** The destination's topics that do not belong to this mirror. */
+  #foreignTopics(): string[] {
+    const own = new Set(this.#ownTopics());
+    return this.#options.localTopicNames().filter((name) => !own.has(name));
   }
 
   #copyOf({ name, topicId }: TopicDefinition): LocalTopic | undefined {

@@ -176,7 +176,8 @@ export interface PromoteOptions {
   readonly force?: boolean | undefined;
   /**
    * How long the source must have received nothing. By default, it is twice the longest recent pause between writes, and
-   * at least 2 seconds. With 0, the promotion waits only for the records that the source has now.
+   * at least 2 seconds. With 0, the promotion waits only for the records that the source has now, and then once more for
+   * those that it has received by then.
    */
   readonly idleMs?: number | undefined;
   readonly dryRun?: boolean | undefined;

@@ -3,6 +3,7 @@ import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
 import { delayedMessageCount, mayReadScheduler, schedulerEndOffsets } from '../../admin/mirror/delayed-messages.ts';
+import type { SyncResult } from '../../admin/mirror/metadata-sync.ts';
 import { nextWriteExpectedByMs, RHYTHM_WINDOW_MS } from '../../admin/mirror/write-rhythm.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type Isolation, listOffsetsOnce } from '../../client/offsets.ts';
@@ -29,6 +30,8 @@ interface SourceState {
 export class CatchUp {
   /** Set by each call of `check`. */
   state: SourceState | undefined;
+  /** The metadata sync that must not be repeated. See `restartAfter`. */
+  finalSync: SyncResult | undefined;
   readonly #source: Cluster;
   readonly #destination: Cluster;
   readonly #idleMs: number | undefined;
@@ -67,6 +70,15 @@ export class CatchUp {
     return state.unstable.length > 0 && idleMs < IDLE_WITH_TRANSACTIONS_MS
       ? 'open transactions of the source to end'
       : null;
+  }
+
+  /**
+   * Makes the next check read the source again, and keeps the group positions of `sync`. They must be older than the
+   * goal: a job counts as finished once its retry is stored, so a later position would lose that job.
+   */
+  restartAfter(sync: SyncResult): void {
+    this.finalSync = sync;
+    this.state = undefined;
   }
 
   async #readSource(partitions: readonly TopicPartition[]): Promise<SourceState> {

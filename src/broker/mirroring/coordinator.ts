@@ -187,9 +187,13 @@ export class MirrorCoordinator {
     // Check both before and after the metadata is synced. This ensures that group offsets are not clamped to an
     // incomplete log, and that no newly added topic or partition is missed.
     const before = await check().catch(reasonOf);
-    const { problems, notes, copied } = await runSync();
+    const goal = catchUp.state;
+    const synced = catchUp.finalSync ?? (await runSync());
+    const { problems, notes, copied } = synced;
     this.#waitingFor = (problems[0] ?? before)?.slice(0, MAX_REPORTED_CHARS) ?? (await check());
     if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
+    // Without an idle time, the goal is still the one from before the sync.
+    if (catchUp.state === goal && catchUp.finalSync === undefined) return catchUp.restartAfter(synced);
     const { schedulerOffsets, delayedMessages, unstable } = catchUp.state!;
     const notCopied = [
       ...(delayedMessages > 0 && schedulerOffsets === null

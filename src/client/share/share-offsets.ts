@@ -39,12 +39,23 @@ export async function isShareGroup(cluster: Cluster, groupId: string): Promise<b
   });
 }
 
-/** A share group's offsets, sorted by topic and partition. */
-export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOffset[]> {
+/**
+ * A share group's offsets, sorted by topic and partition.
+ * @param required the topics in which a partition's error is retried and then thrown, instead of giving a null offset
+ */
+export function shareOffsets(
+  cluster: Cluster,
+  groupId: string,
+  required?: ReadonlySet<string>,
+): Promise<ShareOffset[]> {
   return cluster.retrying(async () => {
     const coordinator = await cluster.coordinator(groupId);
     const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups: [{ groupId, topics: null }] });
     throwIfFailed(groups[0]!, `group ${groupId}`);
+    for (const { topicName: topic, partitions } of groups[0]!.topics) {
+      for (const each of required?.has(topic) ? partitions : [])
+        throwIfFailed(each, `group ${groupId} in ${partitionName({ topic, partition: each.partitionIndex })}`);
+    }
     return offsetsIn(groups[0]!);
   });
 }
