@@ -168,7 +168,7 @@ export interface TraceFilter {
   readonly groupId?: string | undefined;
   /** An API name such as `Produce`, in any case. */
   readonly api?: string | undefined;
-  /** Whether to omit successful heartbeats, and fetches that return nothing. */
+  /** Whether to omit successful heartbeats, fetches that return nothing, and Samsa's own lookups of the brokers. */
   readonly skipsIdle?: boolean | undefined;
   /** Selects requests with a higher `sequence`. */
   readonly after?: number | undefined;

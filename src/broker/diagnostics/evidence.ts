@@ -21,7 +21,7 @@ export interface Read {
   firstDeliveryMs: number | null;
   /** The offset that the client last went back to, how often it did, and when. */
   rewind: { readonly offset: number; readonly count: number; readonly atMs: number } | null;
-  /** A fetch below the log start offset. `wasReading` if the connection had received records before. */
+  /** A fetch below the log start offset. `wasReading` if the connection had just received the records before it. */
   outOfRange: {
     readonly offset: number;
     readonly logStartOffset: number;

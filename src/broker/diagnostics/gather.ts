@@ -25,6 +25,9 @@ const PEER_TIMEOUT_MS = 1000;
 /** Limits on the work of one examination. Whatever exceeds them is not examined. */
 const MAX_GROUPS = 1000;
 const MAX_PARTITIONS = 20_000;
+/** Of subscribed topics and assigned partitions, which members can invent: how many are examined, and how many read. */
+const MAX_ENTRIES = 2 * MAX_PARTITIONS;
+const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
 const MAX_BLOCKED = 100;
 const MAX_TYPO_SEARCHES = 20;
 
@@ -229,9 +232,17 @@ export class Gatherer {
     listed.sort((a, b) => Number(a.groupState === 'Empty') - Number(b.groupState === 'Empty'));
     const described: Described[] = [];
     const slices = scheduler.slices().begin();
-    for (const group of listed.slice(0, MAX_GROUPS)) {
+    let [entries, entriesRead] = [0, 0];
+    for (const each of listed.slice(0, MAX_GROUPS)) {
       if (slices.isOver) await slices.pause();
-      described.push(...(await this.#describe(group).then((one) => [one], unlessMoved([]))));
+      const group = await this.#describe(each).catch(unlessMoved(null));
+      if (group === null) continue;
+      const size = group.members.reduce((sum, one) => sum + (one.topics?.length ?? 0) + one.partitions.length, 0);
+      entriesRead += size;
+      if (entriesRead > MAX_ENTRIES_READ) break;
+      if (entries + size > MAX_ENTRIES) continue;
+      entries += size;
+      described.push(group);
     }
     return described;
   }

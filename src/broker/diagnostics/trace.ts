@@ -80,8 +80,11 @@ export function matches(request: RequestSummary, { clientId, topic, groupId, api
   );
 }
 
-function isIdle({ api, error, partitions }: RequestSummary): boolean {
+function isIdle({ api, client, error, topics, partitions }: RequestSummary): boolean {
   if (error !== null) return false;
+  // Whoever reads the trace lists the brokers each time, and would otherwise see little else.
+  if (api === 'Metadata')
+    return topics.length === 0 && (client.softwareName === 'samsa' || client.connectionId.startsWith('local-'));
   if (api === 'Fetch' || api === 'ShareFetch') return partitions.every(({ bytes }) => bytes === 0);
   return api.endsWith('Heartbeat') && partitions.length === 0;
 }

@@ -11,7 +11,8 @@ import {
 import { ErrorCode, errorName } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
-import { writeSubscription } from '../../../src/client/groups/consumer-protocol.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { writeAssignment, writeSubscription } from '../../../src/client/groups/consumer-protocol.ts';
 import * as apis from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -43,6 +44,21 @@ function produce(client: RawClient, name: string, value: string, clientId = 'sho
     { acks: 1, topicData: [{ name, partitionData: [{ index: 0, records }] }] },
     clientId,
   );
+}
+
+/** Starts a classic group with one member. The coordinator validates neither its topics nor its partitions. */
+async function form(client: RawClient, groupId: string, topics: string[], partitions: TopicPartition[] = []) {
+  await client.request(apis.findCoordinator, 3, { key: groupId });
+  const { memberId, generationId } = await client.request(apis.joinGroup, 3, {
+    groupId,
+    sessionTimeoutMs: 45_000,
+    rebalanceTimeoutMs: 45_000,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata: writeSubscription(topics) }],
+  });
+  const assignments = [{ memberId, assignment: writeAssignment(partitions) }];
+  const synced = await client.request(apis.syncGroup, 2, { groupId, memberId, generationId, assignments });
+  expect(synced.errorCode).toBe(ErrorCode.NONE);
 }
 
 test('findings, clients and traces respect ACLs', async () => {
@@ -102,6 +118,19 @@ describe('a trace', () => {
     ]);
     expect(requests[0]!.request).toMatchObject({ topicData: [{ partitionData: [{ records: '83 bytes' }] }] });
     for (const form of [secret, [...Buffer.from(secret)].join()]) expect(JSON.stringify(requests)).not.toContain(form);
+  });
+
+  test("counts its reader's lookups of the brokers as idle, but not an application's", async () => {
+    const { client, admin } = await start();
+    const { next: after } = await ask<TracePage>(client, { report: 'trace' });
+    await admin.request(apis.metadata, 12, { topics: [] });
+    await client.request(apis.metadata, 12, { topics: [] });
+    const traced = async (skipsIdle: boolean) =>
+      (await ask<TracePage>(client, { report: 'trace', after, skipsIdle })).requests.map(
+        (each) => each.client.clientId,
+      );
+    expect(await traced(false)).toHaveLength(2);
+    expect(await traced(true)).toEqual(['raw']);
   });
 
   test('records only while it is being read', async () => {
@@ -217,4 +246,55 @@ describe('a member whose connection has closed', () => {
     await clock.advance(5000);
     expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
+});
+
+describe('groups with huge subscriptions or assignments', () => {
+  const numbers = (length: number) => Array.from({ length }, (_, at) => at);
+
+  test('are not examined, and do not hide the findings of other groups', async () => {
+    const { client, broker, clock } = await start();
+    const manyTopics = numbers(90_000).map((at) => `t${at}`);
+    const manyPartitions = numbers(90_000).map((partition) => ({ topic: 'orders', partition }));
+    await form(client, 'subscribes', manyTopics);
+    await form(client, 'assigns', ['missing'], manyPartitions);
+    await form(client, 'billing', ['odrers']);
+    await clock.advance(6000);
+    expect((await broker.diagnostics.findings()).map(({ groupId }) => groupId)).toEqual(['billing']);
+  });
+
+  test('get few findings if they are just small enough', async () => {
+    const { client, broker, clock } = await start();
+    await form(
+      client,
+      'subscribes',
+      numbers(39_000).map((at) => `t${at}`),
+    );
+    await clock.advance(6000);
+    expect(await broker.diagnostics.findings()).toHaveLength(10);
+  });
+});
+
+test('records that are deleted count as missed only if the consumer had not gone back for them', async () => {
+  const { client, broker, admin } = await start();
+  const groupId = 'billing';
+  const topics = [{ name: 'orders', partitionIndexes: [0] }];
+  const fetchFrom = (fetchOffset: number) =>
+    client.request(apis.fetch, 12, {
+      topics: [{ topic: 'orders', partitions: [{ fetchOffset, partitionMaxBytes: 1 }] }],
+    });
+  const deleteUpTo = (offset: number) =>
+    admin.request(apis.deleteRecords, 2, { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset }] }] });
+  const losses = async () => (await broker.diagnostics.findings()).filter(({ code }) => code === 'deleted-before-read');
+  for (let i = 0; i < 8; i++) await produce(client, 'orders', 'tea');
+  await form(client, groupId, ['orders'], [{ topic: 'orders', partition: 0 }]);
+  await client.request(apis.offsetFetch, 5, { groupId, topics });
+  for (const offset of [0, 1, 2, 3]) await fetchFrom(offset);
+  await deleteUpTo(3);
+  // An application that replays its topic often seeks to 0 instead of the log start offset.
+  await fetchFrom(0);
+  expect(await losses()).toEqual([]);
+  await fetchFrom(3);
+  await deleteUpTo(7);
+  await fetchFrom(4);
+  expect(await losses()).toMatchObject([{ status: 'warning', text: expect.stringContaining('offsets 4 to 6') }]);
 });

@@ -101,7 +101,9 @@ export class ReadCollector {
   #outOfRange(read: Read, topic: TopicImage, partition: number, atMs: number): void {
     const logStartOffset = this.#ports.replicas.find(topic.name, partition)?.log.logStartOffset ?? 0;
     if (read.offset >= logStartOffset) return;
-    read.outOfRange = { offset: read.offset, logStartOffset, wasReading: read.firstDeliveryMs !== null, atMs };
+    // A consumer that seeks back to deleted records has not missed them.
+    const wasReading = read.firstDeliveryMs !== null && read.offset > read.deliveredOffset;
+    read.outOfRange = { offset: read.offset, logStartOffset, wasReading, atMs };
   }
 
   listedOffsets({ request, response }: ExchangeOf<typeof LIST_OFFSETS>, link: Link): void {

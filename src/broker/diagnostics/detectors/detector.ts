@@ -54,6 +54,9 @@ export function showRecord({ topic, partition }: TopicPartition, offset: number)
   return `samsa consume ${topic} -p ${partition} -o ${offset} -c 1`;
 }
 
+/** The most topics that a finding is shown on, apart from those that its text names. A member can invent any number. */
+export const MAX_TOPICS = 20;
+
 /** Lists a few names. */
 export function some(names: readonly string[]): string {
   return names.length <= 3 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more`;

@@ -1,15 +1,15 @@
 import { nameOf } from '../libraries.ts';
-import { count, type Detector, found, isSettled, some } from './detector.ts';
+import { count, type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /** A group has more members than its topics have partitions. The extra members may be standbys. */
 export const idleConsumers: Detector = (evidence) =>
   evidence.groups.flatMap((group) => {
     const { groupId, members, isManaged } = group;
-    const idle = members.filter(({ partitions }) => partitions.length === 0);
-    const topics = [...new Set(members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic)))];
+    const assigned = new Set(members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic)));
+    const topics = [...assigned];
     const most = topics.reduce((max, topic) => Math.max(max, evidence.partitionCount(topic) ?? 0), 0);
-    const sharing = members.filter((member) => member.topics?.some((topic) => topics.includes(topic)) ?? true);
-    const waiting = idle.filter((member) => sharing.includes(member));
+    const sharing = members.filter((member) => member.topics?.some((topic) => assigned.has(topic)) ?? true);
+    const waiting = sharing.filter(({ partitions }) => partitions.length === 0);
     if (isManaged || !isSettled(group, evidence) || waiting.length === 0 || most === 0 || sharing.length <= most)
       return [];
     const has = topics.length === 1 ? 'has only' : 'have at most';
@@ -18,7 +18,7 @@ export const idleConsumers: Detector = (evidence) =>
       status: 'note',
       groupId,
       topic: topics[0]!,
-      topics,
+      topics: topics.slice(0, MAX_TOPICS),
       text: `${waiting.length} of the ${members.length} consumers in group ${groupId} will receive nothing, because ${some(topics)} ${has} ${count(most, 'partition')}. One of them is ${nameOf(waiting[0]!.client)}.`,
       advice: `If each consumer needs every record, give each its own group. To share the work, run: samsa topic alter ${topics[0]} --partitions ${sharing.length}`,
     });

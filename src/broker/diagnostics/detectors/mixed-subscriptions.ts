@@ -1,5 +1,5 @@
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, isSettled, some } from './detector.ts';
+import { type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /**
  * The members of a group subscribe to different topics. Most assignors support that, and it happens during deployments,
@@ -11,7 +11,8 @@ export const mixedSubscriptions: Detector = (evidence) =>
     if (isManaged || !isSettled(group, evidence) || members.some(({ topics }) => !topics?.length)) return [];
     const subscriptions = members.map(({ client, topics }) => ({ client, names: (topics ?? []).toSorted() }));
     const [first] = subscriptions;
-    const other = subscriptions.find(({ names }) => names.join() !== first?.names.join());
+    const usual = first?.names.join();
+    const other = subscriptions.find(({ names }) => names.join() !== usual);
     if (first === undefined || other === undefined) return [];
     const topics = [...new Set(subscriptions.flatMap(({ names }) => names))];
     const read = new Map<string, number>();
@@ -25,7 +26,7 @@ export const mixedSubscriptions: Detector = (evidence) =>
       code: 'mixed-subscriptions',
       status: unread.length === 0 ? 'note' : 'warning',
       groupId,
-      topics,
+      topics: [...new Set([first.names, other.names, unread].flatMap((names) => names.slice(0, MAX_TOPICS)))],
       text: `The members of group ${groupId} subscribe to different topics: ${nameOf(first.client)} to ${some(first.names)}, and ${nameOf(other.client)} to ${some(other.names)}.${effect}`,
       advice: `If these are different applications, give each its own ${termsOf(other.client).groupId}. Members of one group divide the records among them, and rebalance together.`,
     });

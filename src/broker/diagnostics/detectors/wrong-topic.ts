@@ -4,6 +4,7 @@ import { count, type Detector, type Found, found, isSettled } from './detector.t
 
 /** One lookup of a topic may only be a check whether it exists. */
 const MIN_LOOKUPS = 3;
+const MAX_MISSING_PER_GROUP = 10;
 
 /** A client uses a topic that does not exist, or subscribes to an empty topic next to a similar one with records. */
 export const wrongTopic: Detector = (evidence) => {
@@ -18,12 +19,14 @@ export const wrongTopic: Detector = (evidence) => {
     const subscribers = new Map(
       members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])),
     );
+    let missingLeft = MAX_MISSING_PER_GROUP;
     for (const [topic, client] of subscribers) {
       const other = similar.get(topic);
       if (other !== undefined && subscribers.has(other)) continue;
       const records = other === undefined ? 0 : (evidence.written(other) ?? 0);
-      if (evidence.partitionCount(topic) === undefined) findings.unshift(missing({ client, topic, groupId }, evidence));
-      else if (other !== undefined && records > 0 && evidence.written(topic) === 0) {
+      if (evidence.partitionCount(topic) === undefined) {
+        if (other !== undefined || missingLeft-- > 0) findings.unshift(missing({ client, topic, groupId }, evidence));
+      } else if (other !== undefined && records > 0 && evidence.written(topic) === 0) {
         findings.push(
           found(client, {
             code: 'empty-topic',
