@@ -17,7 +17,7 @@ import {
 import { type Ending, endOf, type Goal, Run } from './run.ts';
 import { route } from './test-broker.ts';
 
-/** Kafka Streams keeps its state in these topics. Their content depends on timing. */
+/** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
 const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
 /** How long the broker may take to confirm that a stopped application has committed everything. */
 const CONFIRM_MS = 3000;
@@ -56,9 +56,13 @@ export function runReference(setup: Setup, isRepeated: boolean): Promise<Referen
     }
     if (check !== undefined) await expectCheckToPass(run, check, isRepeated);
     const written = [...history.writtenTopics];
-    const topics = check !== undefined ? [] : [...(output ?? written.filter((topic) => !STREAMS_TOPIC.test(topic)))];
+    const prefixes = Array.from(history.joinedGroups, (group) => `${group}-`);
+    const ofStreams = written.filter((topic) =>
+      prefixes.some((prefix) => topic.startsWith(prefix) && STREAMS_TOPIC.test(topic.slice(prefix.length))),
+    );
+    const topics = check !== undefined ? [] : [...(output ?? written.filter((topic) => !ofStreams.includes(topic)))];
     if (check === undefined) expectOutput(run, topics);
-    const isStateful = written.some((topic) => topic.endsWith('-changelog'));
+    const isStateful = ofStreams.some((topic) => topic.endsWith('-changelog'));
     const goal = hasCommitted ? await goalOf(run) : new Map();
     return {
       profile: { steps, signals: HAS_SIGNALS, group: history.joinedGroups.size > 0, commits: hasCommitted },

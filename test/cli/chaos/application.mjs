@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 
 const [behaviour, port] = process.argv.slice(2);
+const output = process.argv.find((arg) => arg.startsWith('to='))?.slice(3) ?? 'invoices';
 if (behaviour === 'parent') spawn(process.execPath, [import.meta.filename, 'child', port], { stdio: 'inherit' });
 if (behaviour === 'child') connect(Number(port), '127.0.0.1');
 if (behaviour === 'parent' || behaviour === 'child') await new Promise(() => setInterval(() => {}, 1000));
@@ -18,7 +19,7 @@ await consumer.run({
     const commit = () => consumer.commitOffsets([{ topic, partition, offset: String(Number(offset) + 1) }]);
     if (behaviour === 'commits-first') await commit();
     const value = JSON.stringify({ item: '<tea>', pid: behaviour === 'varies' ? process.pid : undefined });
-    await producer.send({ topic: 'invoices', messages: [{ key, value }] });
+    await producer.send({ topic: output, messages: [{ key, value }] });
     if (behaviour !== 'commits-first') await commit();
     if (String(key) === 'last') process.exit(0);
   },

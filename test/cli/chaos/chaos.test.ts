@@ -41,6 +41,13 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(xml).not.toContain('<tea>');
 });
 
+test("a topic counts as Kafka Streams' state only if it is named after the group and a store", async () => {
+  const own = await run(application('commits-first', 'to=billing-changelog'));
+  expect(own).toMatchObject({ code: 1, stdout: expect.stringContaining('Missing:\n  billing-changelog: first') });
+  const state = await run(application('commits-first', 'to=billing-totals-changelog'));
+  expect(state).toMatchObject({ code: 2, stderr: expect.stringContaining('there is nothing to compare') });
+});
+
 test('a duplicate is reported, and fails only with --exactly-once', async () => {
   const flags = { replay: 'kill:before-commit:1', json: true };
   const duplicates = [{ topic: 'invoices', key: 'first' }];
