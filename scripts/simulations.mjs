@@ -12,6 +12,7 @@ export const simulations = {
   'crash-points': { does: 'one broker with two disks is killed, and loses power, at every file operation', seeds: 30 },
   'disk-errors': { does: 'the same, but every file operation fails once', seeds: 6 },
   'damaged-files': { does: 'the same, but every segment is lost, shortened or corrupted', seeds: 100 },
+  'hand-overs': { does: 'the same, but Apache Kafka or an earlier build has used the directories', seeds: 100 },
   storage: { does: 'a durable cluster with retention, compaction, moves, failed flushes and lost files', seeds: 1000 },
   balancing: { does: 'a cluster that balances itself, while brokers join, crash and are lost', seeds: 250 },
   tiered: { does: 'the same with tiered topics, and a store that fails', seeds: 1000 },

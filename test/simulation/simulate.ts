@@ -19,7 +19,13 @@ import { runQuorum } from './quorum.ts';
 import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
-import { type FaultCounts, runCrashPoints, runDamagedFiles, runDiskErrors } from './storage/crash-points.ts';
+import {
+  type FaultCounts,
+  runCrashPoints,
+  runDamagedFiles,
+  runDiskErrors,
+  runHandOvers,
+} from './storage/crash-points.ts';
 import { runStorageCluster } from './storage/run-storage-cluster.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
@@ -35,6 +41,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   'crash-points': runCrashPoints,
   'disk-errors': runDiskErrors,
   'damaged-files': runDamagedFiles,
+  'hand-overs': runHandOvers,
   storage: runStorageCluster,
   balancing: runBalancing,
   tiered: runTieredCluster,

@@ -27,7 +27,7 @@ import {
 } from './recovery/damage.ts';
 import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
 import { Holes } from './recovery/holes.ts';
-import { Manifest } from './recovery/manifest.ts';
+import { type LogFacts, Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { batchSizeAt, hasHeaderAt, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
@@ -245,15 +245,15 @@ class LogLoader {
     else this.#manifest?.load(this.#names, this.#logger);
     const facts = this.#manifest?.facts;
     if (facts === undefined) return;
+    if (await this.#disproves(facts)) return this.#manifest?.discard(this.#names);
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
     for (const [baseOffset, flushedBytes] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
       const next = this.#segments.higher(baseOffset)?.[1];
       if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
-      // The oldest segments of a tiered log are read from remote storage instead. An empty batch would hide them.
       const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
-      if (isHead && this.#options.config.tiering !== null) this.#hasLostRecords = true;
+      if (isHead && this.#options.config.tiering !== null) await this.#recordLostHead(baseOffset);
       else if (segment === undefined && next === undefined) this.#lacksLastSegment = true;
       else if (segment === undefined && next !== undefined) {
         this.#decide('missing segment', baseOffset, `a file is missing before ${next.path('.log')}`);
@@ -263,6 +263,41 @@ class LogLoader {
         this.#indexed.delete(baseOffset);
       }
     }
+  }
+
+  /**
+   * Whether a missing segment's offsets are in the segment before it. Another broker has then compacted or truncated the
+   * log without updating the manifest, and a hole would replace intact records.
+   */
+  async #disproves({ segments }: LogFacts): Promise<boolean> {
+    let checked: Segment | undefined;
+    for (const [baseOffset] of segments) {
+      const before = this.#segments.floor(baseOffset)?.[1];
+      if (before === undefined || before.baseOffset === baseOffset || before === checked) continue;
+      checked = before;
+      try {
+        for await (const located of before.scan()) {
+          if (located.some(({ batch }) => batch.lastOffset >= baseOffset && batch.isValid())) return true;
+        }
+      } catch (error) {
+        // Recovery handles an invalid batch.
+        if (!(error instanceof KafkaError)) throw error;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Records that a tiered log has lost one of its oldest local segments, so that a follower refetches it. It gets no
+   * empty batch, which would hide a copy in remote storage.
+   */
+  async #recordLostHead(baseOffset: number): Promise<void> {
+    this.#hasLostRecords = true;
+    const kept = await recordHole(this.#storage, Math.max(baseOffset, this.#logStartOffset));
+    this.#logger.error(
+      { baseOffset, kept },
+      `the local segment at offset ${baseOffset} is missing, and may not have been uploaded. ${ADVICE}`,
+    );
   }
 
   /** Records a hole at the end of the log if it is known to have been longer. */

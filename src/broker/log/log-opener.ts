@@ -142,7 +142,7 @@ export class LogOpener {
       logStartOffset: home.logStart(topicPartition),
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
-      manifest: home.wasUsedByKafka ? 'outdated' : 'current',
+      manifest: home.wasUsedByOther ? 'outdated' : 'current',
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
       onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
         if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {

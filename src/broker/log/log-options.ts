@@ -49,7 +49,7 @@ export interface LogOptions {
    */
   readonly refusesDamage?: boolean;
   /**
-   * Enables the log's `Manifest`. If it is `outdated`, Apache Kafka has used the log last, so any existing one is
+   * Enables the log's `Manifest`. If it is `outdated`, another broker has used the log last, so any existing one is
    * discarded. The metadata log has none, because its snapshots define what it must contain.
    */
   readonly manifest?: 'current' | 'outdated';

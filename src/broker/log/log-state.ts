@@ -136,8 +136,15 @@ export class LogState {
   }
 
   get damagedFrom(): number | undefined {
+    return this.#firstLostFrom(this.localStartOffset);
+  }
+
+  get refetchFrom(): number | undefined {
+    return this.#firstLostFrom(this.#logStartOffset);
+  }
+
+  #firstLostFrom(start: number): number | undefined {
     if (this.holes.isEmpty) return undefined;
-    const start = this.localStartOffset;
     const [first] = this.holes.from(start);
     return first === undefined ? undefined : Math.min(Math.max(first.from, start), this.#logEndOffset);
   }

@@ -169,6 +169,11 @@ export class Log {
     return this.#state.damagedFrom;
   }
 
+  /** Like `damagedFrom`, but includes the lost oldest segments of a tiered log, which remote storage may lack. */
+  get refetchFrom(): number | undefined {
+    return this.#state.refetchFrom;
+  }
+
   /**
    * Whether corruption was found at startup. If so, the replica cannot be considered in sync, even after a clean
    * shutdown.

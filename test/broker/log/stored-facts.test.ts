@@ -1,6 +1,7 @@
 /** Tests the manifest, holes and the other rules of `docs/storage.md` on a `LogManager`. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
@@ -8,6 +9,7 @@ import { type LogFault, remedyFor } from '../../../src/broker/log/recovery/decis
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { compact } from './compaction/fixture.ts';
 import { append, batch, NOW, readAll, TOPIC_ID, values } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -83,6 +85,40 @@ describe('a lost segment', () => {
     free();
     const recovered = (await open()).get(ORDERS)!;
     expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([2, undefined]);
+  });
+});
+
+describe('a manifest that another broker did not update', () => {
+  const MANIFEST = '/a/orders-0/.samsa-manifest';
+  const CHECKPOINT = '/a/replication-offset-checkpoint';
+
+  it('is discarded after a rollback to a build without manifests, whose retention has deleted a segment', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove(segment(0));
+    const metadata = { topic: '__cluster_metadata', partition: 0, offset: 9 };
+    await fs.writeFile(CHECKPOINT, formatOffsets([metadata, { ...ORDERS, offset: 6 }]));
+    const upgraded = await open();
+    expect([upgraded.get(ORDERS)!.logStartOffset, upgraded.haveLostRecords]).toEqual([2, false]);
+    // From now on, the manifest counts again.
+    await upgraded.close();
+    await fs.remove(segment(2));
+    expect((await open()).get(ORDERS)!.damagedFrom).toBe(2);
+  });
+
+  it('is discarded if compaction has merged a listed segment into another, even without a checkpoint', async () => {
+    const { fs, clock, logs, open } = await threeSegments();
+    await logs.close();
+    const manifest = await fs.readFile(MANIFEST);
+    const config = { cleanupPolicy: new Set(['compact'] as const), segmentBytes: SIZE * 10 };
+    const other = await open(config);
+    await compact(other.get(ORDERS)!, clock);
+    await other.close();
+    expect(await fs.exists(segment(2))).toBe(false);
+    await fs.writeFile(MANIFEST, manifest);
+    await fs.remove(CHECKPOINT);
+    const log = (await open(config)).get(ORDERS)!;
+    expect([await offsetsOf(log), log.damagedFrom]).toEqual([[0, 1, 2, 3, 4, 5], undefined]);
   });
 });
 

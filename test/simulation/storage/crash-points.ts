@@ -21,6 +21,7 @@ import { brokerConfig } from '../one-broker.ts';
 import { World } from '../world.ts';
 import { Checker, type Excuses } from './check.ts';
 import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
+import { OTHER_BROKERS, ownFiles, returnFrom } from './hand-over.ts';
 import { type Ledger, markFlushed, newLedger } from './ledger.ts';
 import { STORAGE_SETTINGS, Workload } from './workload.ts';
 
@@ -30,6 +31,7 @@ export interface FaultCounts {
 }
 
 const STEPS = 30;
+const HAND_OVER_STEPS = 12;
 const SOON_MS = 20_000;
 /** Long enough for a resumed move to finish, and for each periodic task to run. */
 const SETTLE_MS = 800;
@@ -307,6 +309,38 @@ export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCo
   }
   findings.throwIfAny();
   return { faults: { 'damaged files': Math.floor(count / stride) } };
+}
+
+/**
+ * Pretends that a broker which ignores Samsa's own files has run the later part of the workload. No damage may be
+ * reported afterwards.
+ */
+export async function runHandOvers(seed: number): Promise<FaultCounts> {
+  const bench = new Bench(seed, seed % 2 === 0);
+  const earlier: ReturnType<typeof ownFiles>[] = [];
+  let step = 0;
+  await bench.work(() => {
+    if (++step % HAND_OVER_STEPS === 0) earlier.push(ownFiles(bench.machine.disk));
+    return false;
+  });
+  await bench.run(SETTLE_MS);
+  await bench.stop();
+  const findings = new Findings();
+  for (const [at, files] of earlier.entries()) {
+    for (const other of OTHER_BROKERS) {
+      await findings.note(`${other} from step ${(at + 1) * HAND_OVER_STEPS}`, async () => {
+        const back = new Bench(seed + at, bench.isDurable, structuredClone(bench.ledger), bench.machine.disk);
+        await returnFrom(other, back.machine.disk, files);
+        // The second startup follows a kill, and trusts Samsa's own files again.
+        for (const _ of [1, 2]) {
+          await back.boot();
+          await back.check();
+        }
+      });
+    }
+  }
+  findings.throwIfAny();
+  return { faults: { 'hand-overs': earlier.length * OTHER_BROKERS.length } };
 }
 
 /** Opening a file may create or truncate it. */

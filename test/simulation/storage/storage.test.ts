@@ -9,7 +9,7 @@ import { commitOffsets, committedOffsets } from '../../../src/client/groups/comm
 import { listOffsets } from '../../../src/client/offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
-import { runCrashPoints, runDamagedFiles, runDiskErrors } from './crash-points.ts';
+import { runCrashPoints, runDamagedFiles, runDiskErrors, runHandOvers } from './crash-points.ts';
 import { runStorageCluster } from './run-storage-cluster.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -25,6 +25,12 @@ describe('a broker with two disks', () => {
 
   it('never lets a consumer skip records that were lost with a damaged file', { tags: 'long' }, async () => {
     expect((await runDamagedFiles(1, 5)).faults['damaged files']).toBeGreaterThan(0);
+  });
+
+  it('reports no damage after Apache Kafka or an earlier build has used its directories', {
+    tags: 'long',
+  }, async () => {
+    expect((await runHandOvers(1)).faults['hand-overs']).toBeGreaterThan(0);
   });
 });
 

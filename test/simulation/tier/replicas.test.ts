@@ -13,6 +13,7 @@ import { Tier } from '../../../src/broker/tier/tier.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
 import { SECURE } from '../secure-settings.ts';
+import { damageFile } from '../storage/damage.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const PARTITION = { topic: TOPIC, partition: 0 };
@@ -213,3 +214,28 @@ it('tiering works with SASL and ACLs', async () => {
     MINUTE_MS,
   );
 });
+
+it.each([0, 8])(
+  'a replica refetches its lost first local segment, which was never uploaded, before it leads: offset %i',
+  async (lost) => {
+    const world = await TieredCluster.start({ brokers: 3 });
+    await world.write(lost + 1);
+    await world.tiered();
+    await world.run(MINUTE_MS);
+    world.store.faults.unreachable = true;
+    await world.write(9);
+    const { id, broker, machine } = world.node(world.registration().replicas[0]!);
+    await world.within(broker.stop());
+    machine.kill();
+    await damageFile(machine.disk, `/data/orders-0/${String(lost).padStart(20, '0')}.log`, 'lose');
+    world.store.heal();
+    // Uploads still fail, but a replica can read what it needs to skip the remote records.
+    world.store.faults.capacityBytes = 0;
+    world.start(machine);
+    await world.until('it is in sync', () => world.registration().isr.includes(id), MINUTE_MS);
+    await world.within(electLeaders(world.client, 'preferred', [PARTITION]));
+    await world.run(MINUTE_MS);
+    expect(world.leader().id).toBe(id);
+    expect(await world.readAll()).toEqual(world.written[0]);
+  },
+);

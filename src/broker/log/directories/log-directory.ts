@@ -51,7 +51,7 @@ export class LogDirectory {
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
   #wasCleanlyClosed = false;
-  #wasUsedByKafka = false;
+  #wasUsedByOther = false;
   #keptWrites = false;
   #epochBeforeKill = NO_BROKER_EPOCH;
   #isOpen = false;
@@ -90,9 +90,12 @@ export class LogDirectory {
     return this.#wasCleanlyClosed;
   }
 
-  /** Whether Apache Kafka has used the directory since Samsa last did. It does not update Samsa's own files. */
-  get wasUsedByKafka(): boolean {
-    return this.#wasUsedByKafka;
+  /**
+   * Whether the last broker to use the directory was Apache Kafka or a build of Samsa without manifests. Neither updates
+   * the manifests and the inventory.
+   */
+  get wasUsedByOther(): boolean {
+    return this.#wasUsedByOther;
   }
 
   /**
@@ -100,7 +103,7 @@ export class LogDirectory {
    * checkpoint, which also lists every log.
    */
   loadInventory(topicIdOf: (topic: string) => string | undefined): void {
-    if (!this.#wasUsedByKafka && this.inventory.load()) return;
+    if (!this.#wasUsedByOther && this.inventory.load()) return;
     for (const [name, { topic }] of this.#checkpoints.get(HIGH_WATERMARKS)!) {
       const topicId = topic === METADATA_TOPIC ? undefined : topicIdOf(topic);
       if (topicId !== undefined) this.inventory.add(name, topicId);
@@ -108,11 +111,11 @@ export class LogDirectory {
   }
 
   /** Makes the next startup trust Samsa's own files again. Call this once the logs have discarded their manifests. */
-  async takeOverFromKafka(): Promise<void> {
-    if (!this.#wasUsedByKafka) return;
+  async takeOver(): Promise<void> {
+    if (!this.#wasUsedByOther) return;
     await this.inventory.save();
     await this.#edit(HIGH_WATERMARKS, []);
-    this.#wasUsedByKafka = false;
+    this.#wasUsedByOther = false;
   }
 
   /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
@@ -327,7 +330,7 @@ export class LogDirectory {
     const write = async (): Promise<void> => {
       const current = byName(entries());
       this.#checkpoints.set(checkpoint, current);
-      const text = formatOffsets([...current.values()]);
+      const text = formatOffsets(withMetadataLast([...current.values()]));
       if (this.#lastWritten.get(checkpoint) === text) return;
       this.#lastWritten.delete(checkpoint);
       await this.#fs.replaceFile(`${this.path}/${checkpoint}`, text);
@@ -348,14 +351,26 @@ export class LogDirectory {
     if (bytes === null) return new Map();
     try {
       const text = bytes.toString();
-      const offsets = byName(parseOffsets(text, path));
-      if (checkpoint === HIGH_WATERMARKS) this.#wasUsedByKafka = isKafkasCheckpoint(text);
-      return offsets;
+      const entries = parseOffsets(text, path);
+      if (checkpoint === HIGH_WATERMARKS) this.#wasUsedByOther = isKafkasCheckpoint(text) || hasMetadataFirst(entries);
+      return byName(entries);
     } catch (error) {
       this.#logger.warn({ err: error }, 'a checkpoint is unreadable; resetting its offsets to 0');
       return new Map();
     }
   }
+}
+
+/**
+ * Builds without manifests write the metadata offset before the logs' entries. Writing it after them shows a later
+ * startup whether such a build has used the directory in between (ADR 0120).
+ */
+function withMetadataLast(entries: OffsetEntry[]): OffsetEntry[] {
+  return hasMetadataFirst(entries) ? [...entries.slice(1), entries[0]!] : entries;
+}
+
+function hasMetadataFirst(entries: readonly OffsetEntry[]): boolean {
+  return entries.length > 1 && entries[0]!.topic === METADATA_TOPIC;
 }
 
 function byName(entries: readonly OffsetEntry[]): ReadonlyMap<string, OffsetEntry> {

@@ -60,7 +60,7 @@ export class LogDiscovery {
     });
     await directories.forEachOnline(async (home) => {
       this.#pruneInventory(home);
-      await home.takeOverFromKafka();
+      await home.takeOver();
       await recordSession(fs, home.path);
     });
   }
