@@ -98,6 +98,7 @@ describe('deleting many topics', () => {
     fs.replaced.clear();
     await logs.delete(partitions);
     expect(Object.fromEntries(fs.replaced)).toEqual({
+      '/data/.samsa-logs': 1,
       '/data/recovery-point-offset-checkpoint': 1,
       '/data/replication-offset-checkpoint': 1,
       '/data/log-start-offset-checkpoint': 1,
