@@ -6,6 +6,7 @@ import { CoordinatorType } from '../../../protocol/constants.ts';
 import type { PartitionSummary, RequestSummary } from '../../../protocol/diagnostics.ts';
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
+import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
@@ -91,7 +92,7 @@ export class SummaryBuilder {
     if (inner !== undefined) this.#visit(inner, Object(value), topic);
     else if (entityType === 'groupId') this.#groupId ??= nonEmpty(value);
     else if (entityType === 'transactionalId') this.#transactionalId ??= nonEmpty(value);
-    else if (entityType === 'topicName' && typeof value === 'string') this.#addTopic(value);
+    else if (entityType === 'topicName') this.#addTopic(nonEmpty(value));
     else if (topic !== undefined && typeof value === 'number' && PARTITION_LISTS.has(name))
       this.#partition(topic, value);
   }
@@ -113,8 +114,8 @@ export class SummaryBuilder {
   }
 
   /** A topic that only the response names counts through its partitions, so that listings add no topics. */
-  #addTopic(topic: string): void {
-    if (!this.#isResponse && topic !== '') this.#topics.add(topic);
+  #addTopic(topic: string | null): void {
+    if (!this.#isResponse && topic !== null) this.#topics.add(topic);
   }
 
   #addPartition(topic: string, partition: number, struct: Struct, error: ErrorName | null): void {
@@ -164,8 +165,9 @@ export class SummaryBuilder {
   }
 }
 
+/** Cuts the names of a request that is rejected for their length, because they could collide as keys (ADR 0075). */
 function nonEmpty(value: unknown): string | null {
-  return typeof value === 'string' && value !== '' ? value : null;
+  return typeof value === 'string' && value !== '' ? value.slice(0, MAX_NAME_LENGTH) : null;
 }
 
 function firstNumber(struct: Struct, names: readonly string[]): number | undefined {
