@@ -9,6 +9,8 @@ it('an in-process client produces to and fetches from partitions on all brokers'
   await world.boot(ids);
   const client = world.nodes[0]!.broker.localClient();
   await world.finish(client.createTopics([{ name: 't', numPartitions: 6, replicationFactor: 1 }]));
+  // The other brokers may still be creating their logs, and `produce` does not retry.
+  await world.run(100);
   const { partitions } = await world.finish(client.topicMetadata('t'));
   expect(new Set(partitions.map(({ leaderId }) => leaderId))).toEqual(new Set(ids));
   const messages = partitions.map(({ partitionIndex: partition }) => ({ partition, value: `to ${partition}` }));
