@@ -1,7 +1,7 @@
 /** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 import { dirname, join } from 'node:path';
 import { codeOf } from '../platform/failure.ts';
-import { type FileSystem, isFileSystemError, replacedBy } from '../platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError, replacedBy, syncParents } from '../platform/files/file-system.ts';
 import {
   type ByteRange,
   fill,
@@ -49,6 +49,7 @@ export class DirectoryStore implements Store {
     const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
     const written = new WrittenContent();
     await writing(fs.makeDirectory(dirname(path)));
+    await writing(syncParents(fs, dirname(path)));
     if (options?.isShared === true) return writing(fs.replaceFile(path, await source.read(0, source.sizeBytes)));
     const file = await writing(fs.open(unfinished, { create: true }));
     try {
@@ -70,10 +71,7 @@ export class DirectoryStore implements Store {
       await fs.remove(unfinished).catch(() => {});
       throw error;
     }
-    // Sync all parent directories, because they may be new too.
-    for (let at = dirname(path); at.length >= this.#root.length && at !== dirname(at); at = dirname(at)) {
-      await writing(fs.syncDirectory(at));
-    }
+    await writing(fs.syncDirectory(dirname(path)));
     await written.confirm(this, key, options?.signal);
   }
 

@@ -6,19 +6,13 @@
 import { join } from 'node:path';
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, syncParents } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import type { Voters } from '../../raft/logged-batch.ts';
 import type { VoterEndpoint } from '../../raft/messages.ts';
-import {
-  DirectoryError,
-  type MetaProperties,
-  readMetaProperties,
-  syncParents,
-  writeMetaProperties,
-} from './meta-properties.ts';
+import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 

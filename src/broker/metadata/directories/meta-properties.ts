@@ -3,8 +3,8 @@
  * presence means that formatting completed.
  */
 import { createHash } from 'node:crypto';
-import { dirname, join } from 'node:path';
-import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
+import { join } from 'node:path';
+import { type FileSystem, syncParents } from '../../../common/platform/files/file-system.ts';
 import { randomUuid } from '../../../common/platform/random.ts';
 
 export const META_PROPERTIES = 'meta.properties';
@@ -57,16 +57,6 @@ export async function writeMetaProperties(
 ): Promise<void> {
   await syncParents(fs, directory);
   await fs.replaceFile(join(directory, META_PROPERTIES), formatMetaProperties(properties, nowMs));
-}
-
-/** Makes a directory durable that may have just been created, along with its parents. */
-export async function syncParents(fs: FileSystem, directory: string): Promise<void> {
-  for (let path = directory; dirname(path) !== path; path = dirname(path)) {
-    await fs.syncDirectory(dirname(path)).catch((error: unknown) => {
-      // A parent may be unreadable or on a read-only file system. This process then has not created anything in it.
-      if (!isFileSystemError(error) || error.code === 'EIO') throw error;
-    });
-  }
 }
 
 /** Parses the contents of a `meta.properties` file. Exported for tests. */

@@ -3,6 +3,7 @@
  * fault injection, in tests and simulation (`memory-file-system.ts`). Paths are absolute. Failures are Node errors with
  * a `code` (ENOENT, ENOSPC, EIO …).
  */
+import { dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 import type { FileLock } from './file-lock.ts';
 
@@ -179,4 +180,14 @@ export interface File {
   /** Flushes the file (fsync). */
   sync(): Promise<void>;
   close(): Promise<void>;
+}
+
+/** Makes a directory durable that may have just been created, along with its parents. */
+export async function syncParents(fs: FileSystem, directory: string): Promise<void> {
+  for (let path = directory; dirname(path) !== path; path = dirname(path)) {
+    await fs.syncDirectory(dirname(path)).catch((error: unknown) => {
+      // A parent may be unreadable or on a read-only file system. This process then has not created anything in it.
+      if (!isFileSystemError(error) || ['EIO', 'ENOSPC', 'EDQUOT'].includes(error.code)) throw error;
+    });
+  }
 }
