@@ -333,10 +333,12 @@ export class LogManager {
   }
 
   async checkpointOffsets(): Promise<void> {
-    await this.#directories.forEachOnline(async (home) => {
-      await home.writeRecoveryPoints(() => recoveryPoints(this.#logsIn(home)));
-      await home.writeLogStarts(() => logStarts(this.#logsIn(home)));
-    });
+    await this.#directories.forEachOnline((home) => home.writeRecoveryPoints(() => recoveryPoints(this.#logsIn(home))));
+    await this.checkpointLogStarts();
+  }
+
+  checkpointLogStarts(): Promise<void> {
+    return this.#directories.forEachOnline((home) => home.writeLogStarts(() => logStarts(this.#logsIn(home))));
   }
 
   /**
