@@ -27,23 +27,30 @@ export function Trace() {
     if (!isRunning) return;
     const controller = new AbortController();
     const filter = Object.fromEntries(Object.keys(FILTERS).map((name) => [name, query.get(name) ?? '']));
-    const run = async (): Promise<void> => {
-      let cursor = '';
-      for (const endMs = Date.now() + DURATION_MS; Date.now() < endMs; ) {
+    const endMs = Date.now() + DURATION_MS;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const poll = async (cursor: string): Promise<void> => {
+      try {
         const page = await readTrace({ ...filter, cursor }, controller.signal);
-        cursor = page.cursor;
+        if (controller.signal.aborted) return;
         if (page.hasGaps) setGaps(true);
         setRequests((earlier) => [...page.requests.toReversed(), ...earlier].slice(0, MAX_REQUESTS));
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+        if (Date.now() < endMs) timer = setTimeout(poll, POLL_MS, page.cursor);
+        else setRunning(false);
+      } catch (thrown) {
+        if (controller.signal.aborted) return;
+        setFailure(thrown);
+        setRunning(false);
       }
     };
     setRequests([]);
     setGaps(false);
     setFailure(undefined);
-    void run()
-      .catch((thrown) => !controller.signal.aborted && setFailure(thrown))
-      .then(() => !controller.signal.aborted && setRunning(false));
-    return () => controller.abort();
+    void poll('');
+    return () => {
+      controller.abort();
+      clearTimeout(timer);
+    };
   }, [isRunning, query]);
 
   return (
