@@ -16,9 +16,8 @@
 export const suites = {
   'console-speed': {
     does: 'console load time with 1,000,000 records in a topic',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['console/speed.mjs'],
-    short: 'SLACK=2',
     isAlone: true,
   },
   kills: {
@@ -29,15 +28,13 @@ export const suites = {
   },
   balance: {
     does: '`samsa cluster balance`, `replace` and `remove` under load, on Samsa and on Apache Kafka',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['cluster/balance.mjs'],
-    short: '--kinds samsa --short',
   },
   'cluster-clients': {
     does: 'clients in four languages keep working while nodes fail',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['cluster/clients.mjs'],
-    short: '--failures 2',
   },
   mixed: {
     does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster is upgraded to a new release',
@@ -47,9 +44,8 @@ export const suites = {
   },
   groups: {
     does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['groups/groups.mjs'],
-    short: '--only mixed --short',
   },
   faults: {
     does: 'Java and librdkafka clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
@@ -59,9 +55,8 @@ export const suites = {
   },
   artefacts: {
     does: 'release artefacts: the package with npx, the single files, the Python wheel, the image and the Helm chart; needs root',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['artefacts/artefacts.mjs'],
-    short: '--short',
   },
   findings: {
     does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing; `-- --only NAME`',
@@ -94,7 +89,7 @@ export const suites = {
     does: 'Samsa opens Apache Kafka data directories, and vice versa',
     tier: 'gate',
     programs: ['data-directory/data-directory.mjs'],
-    short: 'ONLY=golden,there-and-back,unfinished,streams',
+    short: 'ONLY=golden,there-and-back',
   },
   'tiered-handover': {
     does: 'Samsa and Apache Kafka read what the other has moved to remote storage',
@@ -104,9 +99,8 @@ export const suites = {
   },
   'tiered-s3': {
     does: '20 GB go through a topic with 1 GB of local retention to SeaweedFS, and are read while a producer writes; `-- --megabytes N`',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['tiered-storage/s3.mjs'],
-    short: '--megabytes 40 --short',
   },
   transactions: {
     does: 'transactional producers of every client',
@@ -115,9 +109,8 @@ export const suites = {
   },
   streams: {
     does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['transactions/streams.mjs'],
-    short: 'SEEDS=1 CLASSIC_SEEDS=1 KILLS=3 WAITS=0',
   },
   queue: {
     does: 'samsa/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
@@ -126,9 +119,8 @@ export const suites = {
   },
   'queue-kills': {
     does: 'workers and brokers are killed; every record is accepted, held by one worker at a time, and never redelivered once confirmed',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['queue/kills.mjs'],
-    short: '--seconds 10 --workers 4',
   },
   tools: {
     does: "Apache Kafka's command line tools; `-- --record` records their output with Apache Kafka",
@@ -143,9 +135,8 @@ export const suites = {
   },
   machines: {
     does: 'machines join through one address and are rebalanced under load, then one is lost; the full run needs root',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['cluster/machines.mjs'],
-    short: '--short',
   },
   'log-dirs': {
     does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
@@ -160,7 +151,7 @@ export const suites = {
   },
   cli: {
     does: "Samsa's own commands, against Samsa and Apache Kafka",
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['cli/cli.mjs'],
   },
   console: {
@@ -170,9 +161,8 @@ export const suites = {
   },
   operations: {
     does: "samsa's commands for reassignments, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['cluster/operations.mjs'],
-    short: '--brokers samsa',
   },
   'first-steps': {
     does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
@@ -181,9 +171,8 @@ export const suites = {
   },
   admin: {
     does: "generated Java Admin client calls, results compared with Apache Kafka's",
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['admin/differential.mjs'],
-    short: 'SEED=1 CALLS=80',
   },
   differential: {
     does: 'raw requests of six kinds, responses compared with those of Apache Kafka',
@@ -193,7 +182,7 @@ export const suites = {
   },
   connect: {
     does: 'Kafka Connect, while workers and the broker are killed',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['connect/connect.mjs'],
   },
   browser: {
@@ -227,9 +216,8 @@ export const suites = {
   },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['mirror-maker/mirror-maker.mjs'],
-    short: 'KILLS=0',
   },
   compaction: {
     does: 'logs compacted by Samsa and by Apache Kafka are byte-identical',
@@ -346,10 +334,10 @@ export const suites = {
     isAlone: true,
   },
   python: {
-    does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times; `artefacts` runs its short form',
-    tier: 'nightly',
+    does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times',
+    tier: 'gate',
     programs: ['python/python.mjs'],
-    isAlone: true,
+    short: '--short',
   },
   'recipe-go': {
     does: 'the Go recipe of docs/recipes, which needs no Docker',

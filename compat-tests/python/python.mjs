@@ -1,7 +1,7 @@
 /**
  * `npm run test:compat -- python`: builds the wheels, tests the wheel for this machine's platform (`wheel.mjs`), and
  * runs the Python linters.
- * `--short` runs only the checks that are also part of the `artefacts` suite in CI.
+ * `--short` runs only the checks that are also part of the `artefacts` suite.
  * `--release DIR` uses the wheels already built in DIR.
  */
 import assert from 'node:assert/strict';
