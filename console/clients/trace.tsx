@@ -39,7 +39,7 @@ export function Trace() {
         else setRunning(false);
       } catch (thrown) {
         if (controller.signal.aborted) return;
-        setFailure(thrown);
+        setFailure(thrown instanceof Error ? thrown : new Error(String(thrown)));
         setRunning(false);
       }
     };
