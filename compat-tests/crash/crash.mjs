@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 import { startSamsa } from '../support/broker.mjs';
 import { randomFrom } from '../support/random.mjs';
+import { until } from '../support/scenarios.mjs';
 
 const runs = Number(process.env.RUNS ?? 300);
 const firstSeed = Number(process.env.SEED ?? 1);
@@ -96,6 +97,10 @@ async function directory(seed, data, kills) {
   const { home } = broker;
   try {
     const partitions = await begin(broker, random);
+    const hasCompacted = async () => {
+      if (totals.compactedAway === 0) await check(broker, partitions, commits);
+      return totals.compactedAway > 0;
+    };
     for (let kill = 1; kill <= kills; kill++) {
       const raw = await Raw.connect(broker.address);
       await commits.begin(raw);
@@ -105,6 +110,8 @@ async function directory(seed, data, kills) {
       while (random() < 0.3) await killInStart(home, random);
       broker = await startSamsa({ home, settings });
       await check(broker, partitions, commits);
+      // On a slow machine, a broker may never live long enough to compact. The next kill then hits a running cleaner.
+      if (kill === Math.ceil(kills / 2)) await until('a compaction', hasCompacted, 120_000);
     }
     totals.acknowledged += partitions.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
     totals.commits += commits.acknowledged;

@@ -117,10 +117,9 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   const reported = new Set<string>();
   let mostLag = 0;
   let warnings: readonly string[] = [];
-  const onProgress = ({ state, lag, waitingFor, problems, notes }: MirrorStatus): void => {
-    // Save the brokers' notes as warnings now, because brokers stop reporting them once the outcome of the promotion is
-    // decided.
-    if (state !== 'stopping') warnings = notes;
+  const onProgress = ({ lag, waitingFor, problems, notes }: MirrorStatus): void => {
+    // Keep every note, because a status has none while the coordinator restarts, or once the promotion is decided.
+    warnings = [...new Set([...warnings, ...notes])];
     if (dryRun) return;
     for (const line of [...notes, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {
       if (line === null || reported.has(line)) continue;
