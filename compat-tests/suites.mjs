@@ -267,9 +267,8 @@ export const suites = {
   },
   openapi: {
     does: 'HTTP requests generated from the OpenAPI document',
-    tier: 'gate',
+    tier: 'nightly',
     programs: ['http/fuzz.mjs'],
-    short: 'EXAMPLES=10 SEED=1',
   },
   'faults-single': {
     does: 'the fault suite on one node, without power cuts and bit rot',
