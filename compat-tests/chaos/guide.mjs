@@ -22,7 +22,7 @@ try {
   writeFileSync(join(cwd, 'billing.py'), service);
   writeFileSync(join(cwd, 'orders.yaml'), input);
   await step('the README shows the command of the guide', () =>
-    assert.ok(readFileSync(join(root, 'README.md'), 'utf8').includes(find)),
+    assert.ok(readFileSync(join(root, 'README.md'), 'utf8').includes(find.trim())),
   );
   await step("the guide's service fails as the guide shows", () => {
     const { status, stdout } = shell(find);
