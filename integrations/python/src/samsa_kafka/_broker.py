@@ -311,7 +311,7 @@ class Broker:
         return QueueCounts(counts["waiting"], counts["active"], counts["delayed"], counts["dead"])
 
     def findings(self, *, cleared: bool = False) -> list[Finding]:
-        """The application's likely mistakes. With `cleared`, also those that have ended since the last reset."""
+        """The application's likely mistakes. With `cleared`, includes findings cleared since the last reset."""
         return [decode(Finding, each) for each in self._call("GET", "findings", cleared=_flag(cleared))["findings"]]
 
     def assert_no_findings(self, *, ignore: Iterable[str] = ()) -> None:

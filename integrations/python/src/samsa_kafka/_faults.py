@@ -40,7 +40,7 @@ class Fault:
             while not self._is_removed:
                 with suppress(SamsaTimeoutError):
                     self.wait(calls + 1, timeout=1)
-                    # A release resumes all held requests, so first catch up with those that arrive meanwhile.
+                    # A release resumes all held requests, so first run the callback for any that arrive meanwhile.
                     while calls < self.fired:
                         calls += 1
                         try:

@@ -51,7 +51,7 @@ public final class InjectedFault implements AutoCloseable {
           if ("REQUEST_TIMED_OUT".equals(e.error())) continue;
           break;
         }
-        // A release resumes all held requests, so first catch up with those that arrive meanwhile.
+        // A release resumes all held requests, so first run the callback for any that arrive meanwhile.
         for (; calls < fired(); calls++) {
           try {
             callback.run();

@@ -28,7 +28,7 @@ final class SpringEmbeddedKafka implements EmbeddedKafkaBroker {
   private static final Duration ASSIGNMENT_TIMEOUT = Duration.ofMinutes(1);
 
   private final SamsaBroker broker;
-  /** Only declared and added topics, not those that the application creates. */
+  /** The declared and added topics. Topics created by the application are not included. */
   private final Set<String> knownTopics = ConcurrentHashMap.newKeySet();
   private volatile int adminTimeoutSeconds = DEFAULT_ADMIN_TIMEOUT;
 

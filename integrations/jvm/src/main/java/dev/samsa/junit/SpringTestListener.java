@@ -7,7 +7,7 @@ import org.springframework.test.context.TestExecutionListener;
 import org.springframework.test.context.junit.jupiter.SpringExtension;
 
 /**
- * Begins and ends each Spring test. As an unordered listener, it runs inside those that handle {@code @DirtiesContext},
+ * Begins and ends each Spring test. As an unordered listener, it runs inside the {@code @DirtiesContext} listeners,
  * so it always sees the context that the test uses. Registered in {@code spring.factories}.
  */
 final class SpringTestListener implements TestExecutionListener {
