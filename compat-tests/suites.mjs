@@ -40,7 +40,7 @@ export const suites = {
     does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster is upgraded to a new release',
     tier: 'gate',
     programs: ['cluster/mixed.mjs'],
-    short: '--only brokers,upgrade --short',
+    short: '--only brokers --short',
   },
   groups: {
     does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
@@ -79,6 +79,7 @@ export const suites = {
     does: 'the published package, installed in a separate project',
     tier: 'gate',
     programs: ['embedded/embedded.mjs'],
+    short: '--short',
   },
   runtimes: {
     does: 'the library and the commands on Bun and Deno; `-- NAME` runs one',
@@ -89,7 +90,7 @@ export const suites = {
     does: 'Samsa opens Apache Kafka data directories, and vice versa',
     tier: 'gate',
     programs: ['data-directory/data-directory.mjs'],
-    short: 'ONLY=golden,there-and-back',
+    short: 'ONLY=golden,there-and-back --short',
   },
   'tiered-handover': {
     does: 'Samsa and Apache Kafka read what the other has moved to remote storage',
@@ -142,6 +143,7 @@ export const suites = {
     does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
     tier: 'gate',
     programs: ['log-dirs/log-dirs.mjs'],
+    short: '--short',
   },
   http: {
     does: 'the curl examples in the docs, and an HTTP load test; `-- --limits` checks its speed',
@@ -157,7 +159,13 @@ export const suites = {
   console: {
     does: 'every page of the console in Chromium',
     tier: 'gate',
-    programs: ['console/console.mjs', 'console/cluster.mjs'],
+    programs: ['console/console.mjs'],
+    short: '--short',
+  },
+  'console-cluster': {
+    does: "the console's cluster operations in Chromium, while nodes are killed",
+    tier: 'nightly',
+    programs: ['console/cluster.mjs'],
   },
   operations: {
     does: "samsa's commands for reassignments, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
@@ -190,6 +198,7 @@ export const suites = {
     tier: 'gate',
     // These programs run one after the other, because both install the same packages.
     programs: ['http/browser.mjs', 'http/login.mjs'],
+    short: '--short',
   },
   mirror: {
     does: 'Kafka Streams and consumers move from Apache Kafka to three Samsa nodes with a mirror, while brokers are killed',
@@ -408,7 +417,7 @@ export const suites = {
     does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro compatibility results match Confluent's",
     tier: 'gate',
     programs: ['schemas/schemas.mjs'],
-    short: 'ONLY=java,python,values,node VALUES=500',
+    short: 'ONLY=java,node',
   },
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",

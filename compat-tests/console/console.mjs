@@ -59,7 +59,7 @@ const loaded = {
   'schemas of a topic': '.topic-schemas',
 };
 
-await runScenarios({
+const scenarios = {
   'a new user gets from an empty broker to their first message': () =>
     onPage(empty.url, async (page) => {
       await page.getByLabel('Message').fill('my first message');
@@ -580,6 +580,17 @@ await runScenarios({
     await browser.close();
     await Promise.all([large.stop(), empty.stop()]);
   },
+};
+await runScenarios(scenarios, {
+  short: [
+    'a new user gets from an empty broker to their first message',
+    'every page fits a narrow window',
+    'a queue shows pending and failing messages, and a dead letter is requeued',
+    'group offsets are previewed and reset',
+    'markup and scripts are shown as text',
+    'a user with few permissions sees what is denied, and can use the rest',
+    'the brokers stop cleanly',
+  ],
 });
 
 async function withBroker(settings, work) {

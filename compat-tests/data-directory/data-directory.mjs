@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { isShort } from '../support/scenarios.mjs';
 import { compare, describe, settle } from './compare.mjs';
 import { thereAndBack } from './kafka-on-samsa.mjs';
 import { variant, variants } from './kafka-variants.mjs';
@@ -27,7 +28,7 @@ for (const release of ['4.3.1', '4.4.0']) {
     return `${compared} values`;
   });
 }
-for (const end of ['SIGTERM', 'SIGKILL']) {
+for (const end of isShort ? ['SIGKILL'] : ['SIGTERM', 'SIGKILL']) {
   await scenario(
     'there-and-back',
     `Kafka opens Samsa's directory after ${end}, then Samsa reopens it: clients see the same data`,

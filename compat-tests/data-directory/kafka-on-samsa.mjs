@@ -16,8 +16,9 @@ const busy = [
   'offsets.topic.num.partitions=5',
   'share.coordinator.state.topic.num.partitions=5',
 ];
-/** Warnings that Apache Kafka logs on every start, unrelated to the directory. */
+/** Warnings that Apache Kafka logs on every start or on a slow machine, unrelated to the directory. */
 const usual = [
+  /Exceptionally slow controller event/,
   /Performing controller activation/,
   /The config `log\.cleaner\.enable` is deprecated/,
   /Attempting to close NetworkClient that has already been closed/,

@@ -5,6 +5,7 @@
  * install.
  *
  *   --limits   also fails if a start or a reset takes longer than documented; needs an idle machine
+ *   --short    leaves out Node 22, the oldest module resolution, and half of the suites of 100 tests
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -27,7 +28,9 @@ import { parseArgs } from 'node:util';
 import { ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../support/tools.mjs';
 
-const { values: options } = parseArgs({ options: { limits: { type: 'boolean', default: false } } });
+const { values: options } = parseArgs({
+  options: { limits: { type: 'boolean', default: false }, short: { type: 'boolean', default: false } },
+});
 const tools = folder('embedded', 'node_modules');
 /** The directory that contains the repository's own development tools. */
 const ownTools = join(root, 'node_modules');
@@ -83,17 +86,17 @@ try {
   for (const file of readdirSync(folder('embedded', 'project')).filter((name) => /\.test\.[cm]js$/.test(name))) {
     await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
   }
-  for (const moduleResolution of ['node16', 'bundler', 'node10']) {
+  for (const moduleResolution of ['node16', 'bundler', ...(options.short ? [] : ['node10'])]) {
     await scenario(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
   }
   await scenario('worker threads, HTTP, fake timers and OpenTelemetry work in a CommonJS jest project', () => {
     jest(join('jest', 'package.test.js'));
   });
-  for (const [runner, runIt, ending] of [
-    ['vitest', vitest, 'mjs'],
-    ['jest', jest, 'js'],
+  for (const [runner, runIt, ending, short] of [
+    ['vitest', vitest, 'mjs', 'hundred-kafkajs'],
+    ['jest', jest, 'js', 'hundred'],
   ]) {
-    for (const suite of ['hundred', 'hundred-kafkajs']) {
+    for (const suite of options.short ? [short] : ['hundred', 'hundred-kafkajs']) {
       const file = join(runner, `${suite}.test.${ending}`);
       await scenario(`${file}: 100 tests pass when the broker is reset before each one`, () => timedSuite(runIt, file));
     }
@@ -101,12 +104,8 @@ try {
   await scenario('npx samsa start: serves HTTP and TLS, and exits on SIGTERM', () =>
     npxStart(project, 'npx', [], process.env),
   );
-  for (const [name, binary] of [
-    ['22', () => nodeOfPackage('node-22')],
-    ['24', newestLtsNode],
-  ]) {
-    await onOtherNode(name, binary);
-  }
+  if (!options.short) await onOtherNode('22', () => nodeOfPackage('node-22'));
+  await onOtherNode('24', newestLtsNode);
   await scenario(
     'broker startup and a suite of 100 tests that each reset the broker finish within their time limits',
     timing,

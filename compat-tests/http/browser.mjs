@@ -1,15 +1,16 @@
 /**
- * Tests server-sent events and WebSockets in headless Chromium from `@sparticuz/chromium`. Pages resume after a broker
- * is killed and restarted, and end up with exactly the log's contents. A group member may receive only uncommitted
- * records twice. A page that stops reading uses bounded broker memory. A front end on another port has full access if
+ * Tests server-sent events and WebSockets in headless Chromium. Pages resume after a broker is killed and restarted,
+ * and end up with exactly the log's contents. A group member may receive only uncommitted records twice. A page that
+ * stops reading uses bounded broker memory. A front end on another port has full access if
  * `access.control.allow.origin` lists it. Prints `ok …` or `not ok …` for each scenario.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { chromiumOptions } from '../support/chromium.mjs';
 import { startSamsaWithHttp } from '../support/http-broker.mjs';
-import { until } from '../support/scenarios.mjs';
+import { isShort, until } from '../support/scenarios.mjs';
 import { npmInstall } from '../support/tools.mjs';
 
 const killsEach = 2;
@@ -29,7 +30,6 @@ const sessionMs = 3000;
 ensureInstalled();
 await ensureBuilt();
 npmInstall('http');
-const { default: chromium } = await import('@sparticuz/chromium');
 const { launch } = await import('puppeteer-core');
 
 /** Serves a page from another origin, like a development server. */
@@ -45,35 +45,33 @@ const settings = [
 ];
 let broker = await startSamsaWithHttp({ settings });
 const { url } = broker;
-const browser = await launch({
-  executablePath: await chromium.executablePath(),
-  args: chromium.args,
-  headless: 'shell',
-});
+const browser = await launch({ ...chromiumOptions(), headless: 'shell' });
 try {
   await scenario('a web page served from another port can produce, stream events and open a WebSocket', () =>
     fromAnotherPort('other'),
   );
-  await scenario('an EventSource resumes without lost or duplicate records after the broker is killed twice', () =>
-    throughKills('sse', openEvents),
-  );
   await scenario('a WebSocket resumes without lost or duplicate records after the broker is killed twice', () =>
     throughKills('ws', openSocket),
   );
-  await scenario(
-    'a WebSocket that starts at the latest offset resumes after the broker is killed, even if no record had arrived before the kill',
-    () => fromLatest('latest'),
-  );
-  await scenario(
-    'when the broker is killed twice, a group member misses no records, and only uncommitted records are redelivered',
-    () => asMember('group'),
-  );
-  await scenario('broker memory stays bounded when a page stops reading from its WebSocket', () =>
-    slowPage('slow-ws', openSocket),
-  );
-  await scenario('broker memory stays bounded when a page stops reading from its EventSource', () =>
-    slowPage('slow-sse', openEvents),
-  );
+  if (!isShort) {
+    await scenario('an EventSource resumes without lost or duplicate records after the broker is killed twice', () =>
+      throughKills('sse', openEvents),
+    );
+    await scenario(
+      'a WebSocket that starts at the latest offset resumes after the broker is killed, even if no record had arrived before the kill',
+      () => fromLatest('latest'),
+    );
+    await scenario(
+      'when the broker is killed twice, a group member misses no records, and only uncommitted records are redelivered',
+      () => asMember('group'),
+    );
+    await scenario('broker memory stays bounded when a page stops reading from its WebSocket', () =>
+      slowPage('slow-ws', openSocket),
+    );
+    await scenario('broker memory stays bounded when a page stops reading from its EventSource', () =>
+      slowPage('slow-sse', openEvents),
+    );
+  }
 } finally {
   await browser.close();
   frontEnd.close();

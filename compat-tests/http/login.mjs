@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { chromiumOptions } from '../support/chromium.mjs';
 import { loginSettings, startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { npmInstall } from '../support/tools.mjs';
@@ -12,7 +13,6 @@ import { npmInstall } from '../support/tools.mjs';
 ensureInstalled();
 await ensureBuilt();
 npmInstall('http');
-const { default: chromium } = await import('@sparticuz/chromium');
 const { launch } = await import('puppeteer-core');
 
 const broker = await startSamsaWithHttp({ settings: loginSettings });
@@ -57,8 +57,7 @@ function curl(...args) {
  * prompt.
  */
 async function inPage(address, work, credentials = null) {
-  const executablePath = await chromium.executablePath();
-  const browser = await launch({ executablePath, args: chromium.args, headless: 'shell' });
+  const browser = await launch({ ...chromiumOptions(), headless: 'shell' });
   try {
     const page = await browser.newPage();
     await page.authenticate(credentials);

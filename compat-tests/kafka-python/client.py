@@ -60,7 +60,8 @@ def take(reader, count):
     messages = []
 
     def enough():
-        for batch in reader.poll(200, max_records=count - len(messages)).values():
+        # A poll that times out during a join makes the client join again: FINDINGS.md.
+        for batch in reader.poll(10_000, max_records=count - len(messages)).values():
             messages.extend(batch)
         return len(messages) >= count
 

@@ -10,6 +10,7 @@ import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { runTool, tool } from '../java/tools.mjs';
 import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { isShort } from '../support/scenarios.mjs';
 
 const topic = 'moved';
 const count = 20_000;
@@ -39,7 +40,13 @@ try {
     finish(broker.address, to),
   );
   await broker.stop({ keepData: true });
+  if (!isShort) await handOver(onSamsa, from, to);
+} finally {
+  await broker?.kill();
+  rmSync(home, { recursive: true, force: true });
+}
 
+async function handOver(onSamsa, from, to) {
   broker = await startKafka({ logDirs: dirs });
   await scenario('Apache Kafka finds the complete replica in the log directory that Samsa moved it to', () =>
     isWholeIn(broker.address, to),
@@ -61,9 +68,6 @@ try {
     assert.deepEqual(future(from), []);
   });
   await broker.stop({ keepData: true });
-} finally {
-  await broker?.kill();
-  rmSync(home, { recursive: true, force: true });
 }
 
 async function scenario(what, work) {

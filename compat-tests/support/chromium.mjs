@@ -1,16 +1,23 @@
-/** Debian's Chromium, driven by playwright-core. */
+/** Debian's Chromium. Its headless shell opens a page in a fraction of the time that the full browser needs. */
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from './tools.mjs';
 
-const executablePath = '/usr/bin/chromium';
+const executablePath = '/usr/lib/chromium/chromium-headless-shell';
 /** These flags stop Chromium from contacting update servers and other vendor services. */
 const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
 
+/** Installs Chromium if necessary, and returns the launch options for Playwright or Puppeteer. */
+export function chromiumOptions() {
+  if (!existsSync(executablePath)) aptInstall('chromium-headless-shell', 'fonts-liberation');
+  // Chromium's sandbox refuses to run as root.
+  return { executablePath, args: [...args, '--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])] };
+}
+
+/** Launches Chromium with the given `playwright-core` module. */
 export async function launchChromium({ chromium }) {
-  if (!existsSync(executablePath)) aptInstall('chromium', 'fonts-liberation');
-  return chromium.launch({ executablePath, args: [...args, '--no-sandbox'] });
+  return chromium.launch(chromiumOptions());
 }
 
 /**

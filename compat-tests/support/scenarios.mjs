@@ -1,13 +1,19 @@
+const limitMs = 60_000;
+
+/** Whether the program runs in the gate's short form, which leaves some scenarios to the nightly tier. */
+export const isShort = process.argv.includes('--short');
+
 /**
  * Runs a client's scenarios and prints one line for each: `ok NAME` or `not ok NAME: why`. `SCENARIO=TEXT` selects by
  * name.
+ * @param short the names of the scenarios that `--short` runs; by default, all
  */
-const limitMs = 60_000;
-
-export async function runScenarios(scenarios) {
+export async function runScenarios(scenarios, { short = Object.keys(scenarios) } = {}) {
+  const unknown = short.find((name) => !Object.hasOwn(scenarios, name));
+  if (unknown !== undefined) throw new Error(`there is no scenario "${unknown}"`);
   let failed = 0;
   for (const [name, scenario] of Object.entries(scenarios)) {
-    if (!name.includes(process.env.SCENARIO ?? '')) continue;
+    if (!name.includes(process.env.SCENARIO ?? '') || (isShort && !short.includes(name))) continue;
     try {
       await withLimit(scenario());
       console.log(`ok ${name}`);
