@@ -5,12 +5,11 @@ import { onTestFinished } from 'vitest';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker, type BrokerOptions } from '../../src/broker/node/broker.ts';
 import { BufferPool } from '../../src/common/collections/buffer-pool.ts';
-import type { Clock } from '../../src/common/platform/clock.ts';
-import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { type Clock, SystemClock } from '../../src/common/platform/clock.ts';
 import { linesLogger } from './lines-logger.ts';
 import { RawClient } from './raw-client.ts';
 import { type Finish, shared } from './shared.ts';
-import { NEVER_MS } from './timeouts.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from './timeouts.ts';
 
 export interface TestBroker {
   readonly broker: Broker;
@@ -58,12 +57,13 @@ export async function startTestBroker(
   });
   // Overwrite freed buffers with 0xdd to expose use-after-free bugs.
   const buffers = new BufferPool({ overwriteFreed: 0xdd });
-  const broker = await Broker.start({
-    config,
-    logger: lines === undefined ? silentLogger : linesLogger(lines),
-    buffers,
-    ...ports,
-  });
+  const logged = lines ?? [];
+  const watchdog = new SystemClock().after(POLL_TIMEOUT_MS, () =>
+    console.error('the broker has not started', { logged, waitingFor: process.getActiveResourcesInfo() }),
+  );
+  const broker = await Broker.start({ config, logger: linesLogger(logged), buffers, ...ports }).finally(() =>
+    watchdog.cancel(),
+  );
   const clients: RawClient[] = [];
   const stop = async (): Promise<void> => {
     for (const client of clients) client.close();
