@@ -6,6 +6,9 @@ import { array, bytes, type Fields, int32, int64, message, string, uuid } from '
 
 export const SchedulerRecordType = { MESSAGE: 0, RECEIPTS: 1, DELIVERY: 2 } as const;
 
+/** The fraction of a scheduler's free capacity that one user, or all copied messages together, may use. */
+export const SCHEDULER_SHARE = 0.75;
+
 export const schedulerSchema = <const F extends Fields>(name: string, fields: F) =>
   message({ name, versions: '0', flexible: '0+', fields });
 

@@ -69,7 +69,7 @@ export async function addGroupConfigs(
   }
 }
 
-/** Returns those of `names` that have no SCRAM credential in the cluster. */
+/** Returns the users in `names` that have no SCRAM credential in the cluster. */
 export async function missingUsers(cluster: Cluster, names: readonly string[], warn: Warn): Promise<string[]> {
   if (names.length === 0) return [];
   const users = await unlessRefused(cluster, 'existing users are unknown', warn, () => describeUsers(cluster));

@@ -5,7 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { Acl } from '../../../protocol/acls.ts';
+import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { records } from '../../../protocol/records/batch.ts';
@@ -32,6 +32,7 @@ import {
   type SkippedGroup,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
+import { lackOfRoom } from '../copy/pending-messages.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
@@ -47,6 +48,7 @@ import {
   promoteTopics,
 } from '../mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
+import type { Quota } from '../quotas.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
 import { aclsToRestore, addGroupConfigs, addQuotas, confinedAcls, missingUsers, type Warn } from './cluster-state.ts';
 import { type Cut, findCut } from './cut.ts';
@@ -75,7 +77,7 @@ export interface RestoreOptions extends TransferOptions {
   /** Topic configs that override the archived ones. */
   readonly configs?: ReadonlyMap<string, string>;
   readonly replicationFactor?: number | undefined;
-  /** Restores the archive's ACLs unchanged, even those that reach beyond the restored topics and groups. */
+  /** Restores the archive's quotas, and its ACLs even if they reach beyond the restored topics and groups. */
   readonly allAcls?: boolean | undefined;
   /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
@@ -104,6 +106,8 @@ export interface RestoreResult extends AccountResult {
   readonly acls: number;
   /** The ACLs that the restore creates unless they exist. */
   readonly aclRules: readonly Acl[];
+  /** The quotas that the restore creates unless their user, client ID or address has one. */
+  readonly quotas: readonly Quota[];
   readonly schemaRecords: number;
   /** The number of pending delayed messages and retries. */
   readonly delayedMessages: number;
@@ -142,7 +146,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   }
 
   const plan = await planRestore(cluster, source, targets, options, account);
-  const { cut, offsets, acls, schemas, schemasTopic } = plan;
+  const { cut, offsets, acls, quotas, schemas, schemasTopic } = plan;
   const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
     from,
@@ -152,6 +156,9 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       end: plan.endOf(each),
     })),
   }));
+  const names = topics.map(({ topic }) => topic);
+  const lack = isPromoting ? null : await lackOfRoom(cluster, plan.delayed.count, names);
+  if (lack !== null) throw new BackupError(`${lack}, or leave them out with --no-history`);
   const groups = new Set(offsets.map(({ group }) => group));
   const skipGroups = (skipped: readonly SkippedGroup[]): void => {
     if (options.skipActiveGroups !== true) checkGroups(skipped, offsets, targets);
@@ -171,13 +178,13 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       await addAcls(cluster, acls);
       for (const topic of missing) await createMirrorTopic(cluster, topic);
       await copyRecords(cluster, targets, cut, plan.endOf, options);
-      await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], omit);
+      await addQuotas(cluster, quotas, omit);
       await addGroupConfigs(cluster, groupConfigs, omit);
       await plan.delayed.copyTo(cluster);
       const positions = offsets.filter(({ group }) => groups.has(group));
       skipGroups(await writeGroupOffsets(cluster, positions));
     }
-    await promoteTopics(cluster, isPromoting ? [...unfinished] : topics.map(({ topic }) => topic));
+    await promoteTopics(cluster, isPromoting ? [...unfinished] : names);
   }
   if (!plan.isWhole) account.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
   account.note(NEVER_RESTORED);
@@ -187,6 +194,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     groups: [...groups].sort(),
     acls: acls.length,
     aclRules: acls,
+    quotas,
     schemaRecords,
     delayedMessages: plan.delayed.count,
     ...account.result,
@@ -449,12 +457,30 @@ async function planRestore(
   const withheld = archivedAcls.filter((acl) => !kept.has(aclKey(acl))).length;
   if (existingAcls !== null && withheld > 0) {
     omit(
-      `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will apply to those at most. ` +
+      `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will be confined to them. ` +
         'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
     );
   }
   if (existingAcls === null && archivedAcls.length > 0) {
     omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
+  }
+  const isClusterGrant = (acl: Acl) =>
+    acl.resourceType === ResourceType.CLUSTER && acl.permissionType === AclPermission.ALLOW;
+  const existingKeys = new Set(existingAcls?.map(aclKey));
+  const privileged = new Set(
+    acls.filter((acl) => isClusterGrant(acl) && !existingKeys.has(aclKey(acl))).map(({ principal }) => principal),
+  );
+  if (existingAcls !== null && privileged.size > 0) {
+    warn(
+      `the backup grants rights on the whole cluster to ${[...privileged].join(', ')}. Check that you trust them all`,
+    );
+  }
+  // A quota can lock out any user, or exempt one from the default quota.
+  const quotas = isWhole && options.allAcls === true ? source.state.quotas : [];
+  if (isWhole && quotas.length < source.state.quotas.length) {
+    omit(
+      'quotas apply to the whole cluster, so they are restored only with --all-acls. Review them with --dry-run --all-acls',
+    );
   }
   const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
   if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
@@ -466,7 +492,17 @@ async function planRestore(
     copiesMode: true,
   });
   notCopied.forEach(account.note);
-  return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic, delayed };
+  return {
+    isWhole,
+    cut,
+    endOf,
+    offsets,
+    acls: existingAcls === null ? [] : acls,
+    quotas,
+    schemas,
+    schemasTopic,
+    delayed,
+  };
 }
 
 /** A partition without uploaded segments leaves no trace in the bucket, but a transaction may have written to it. */

@@ -31,7 +31,7 @@ export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}
 }
 
 /**
- * Creates those ACLs that the cluster does not have yet, and returns them. Rejects with SECURITY_DISABLED if the
+ * Creates the ACLs that the cluster does not have yet, and returns them. Rejects with SECURITY_DISABLED if the
  * cluster has no authorizer.
  */
 export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<Acl[]> {

@@ -1,11 +1,13 @@
 /** Reads group configs, which hold a queue's settings, and finds the topics that a queue needs besides its own. */
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
+import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
+import { listGroups } from '../../client/groups/groups.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
-import { type GroupOffset, readGroupOffsets } from './group-offsets.ts';
+import { consumedTopics } from '../../client/share/share-offsets.ts';
+import type { GroupOffset } from './group-offsets.ts';
 import { valuesOf } from './topics.ts';
 
 export interface GroupConfigs {
@@ -20,20 +22,23 @@ export async function configsOfGroup(cluster: Cluster, name: string): Promise<Re
 }
 
 /**
- * Returns those of the new topics that would put jobs into a queue that consumes the cluster's own topics, or would
- * resolve the dead letters in one of those topics.
+ * Returns the new topics that would become the retry or dead-letter topic of a queue that consumes the cluster's own
+ * topics, or that would resolve the dead letters in one of its topics.
  */
 export async function topicsOfLocalQueues(
   cluster: Cluster,
   newTopics: readonly string[],
   localTopics: readonly string[],
 ): Promise<Set<string>> {
-  const hasRetries = newTopics.some((name) => name.startsWith(RETRY_TOPIC_PREFIX));
-  const offsets = hasRetries ? await readGroupOffsets(cluster, new Set(localTopics)) : [];
-  const reserved = new Set([
-    ...offsets.filter(({ isShareGroup }) => isShareGroup).map(({ group }) => retryTopicOf(group)),
-    ...localTopics.map((topic) => resolvedTopicOf({ topic })),
-  ]);
+  if (newTopics.length === 0) return new Set();
+  const reserved = new Set(localTopics.map((topic) => resolvedTopicOf({ topic })));
+  const [added, local] = [new Set(newTopics), new Set(localTopics)];
+  for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
+    const topics = topicsOfQueue(queue, await cluster.retrying(() => configsOfGroup(cluster, queue)));
+    if (!topics.some((topic) => added.has(topic))) continue;
+    const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
+    if (consumed.some((topic) => local.has(topic))) for (const topic of topics) reserved.add(topic);
+  }
   return new Set(newTopics.filter((name) => reserved.has(name)));
 }
 
@@ -50,9 +55,13 @@ export function incompleteQueues(
   const configsOf = new Map(groupConfigs.map(({ group, configs }) => [group, configs]));
   const queues = new Set(offsets.filter(({ isShareGroup }) => isShareGroup).map(({ group }) => group));
   return [...queues].sort().flatMap((queue) => {
-    const topic = configsOf.get(queue)?.[CONFIG_OF.deadLetterTopic];
-    const missing = [retryTopicOf(queue), ...(topic ? [topic, resolvedTopicOf({ topic })] : [])].filter(isLeftOut);
+    const missing = topicsOfQueue(queue, configsOf.get(queue)).filter(isLeftOut);
     if (missing.length === 0) return [];
     return [`queue ${queue} keeps retries or dead letters in ${missing.join(', ')}, which --topics does not select`];
   });
+}
+
+function topicsOfQueue(queue: string, configs: GroupConfigs['configs'] | undefined): string[] {
+  const topic = configs?.[CONFIG_OF.deadLetterTopic];
+  return [retryTopicOf(queue), ...(topic ? [topic, resolvedTopicOf({ topic })] : [])];
 }

@@ -4,19 +4,31 @@
  * scheduler logs the producer ID and sequence number of each delivery first, which identifies such a message.
  */
 import { codec } from '../../../protocol/codec.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { controlType } from '../../../protocol/records/control.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { deliveryKey, deliveryValue, messageKey, SchedulerRecordType } from '../../../protocol/scheduler-log.ts';
+import {
+  deliveryKey,
+  deliveryValue,
+  messageKey,
+  SCHEDULER_SHARE,
+  SchedulerRecordType,
+} from '../../../protocol/scheduler-log.ts';
+import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { describeConfigs } from '../../client/configs.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
+import { count } from '../health/finding.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
+import { valuesOf } from './topics.ts';
 
 /** The limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
 const MAX_PENDING = 2 ** 21;
@@ -28,10 +40,11 @@ const REQUEST_BYTES = 512 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
 /** A key or value starts with an int16. */
 const PREFIX_BYTES = 2;
+const MAX_MESSAGES_CONFIG = 'samsa.scheduler.max.messages';
 
 /** One partition of the source's __scheduled_messages. */
 export interface SchedulerLog {
-  /** Yields the batches in order, including those after the cut. */
+  /** Yields the batches in order, including the ones after the cut. */
   read(): AsyncIterable<readonly BatchView[]>;
   isBeforeCut(batch: BatchView): boolean;
 }
@@ -50,7 +63,7 @@ export interface Delivery {
 export interface CopyOfTarget {
   /** The mirror partition that receives the target's messages. */
   readonly place: TopicPartition;
-  /** Whether the copied records include the batch of a delivery. */
+  /** Whether the copied records include the batch of a delivery. Called once for each of its messages. */
   has(delivery: Delivery): boolean | Promise<boolean>;
 }
 
@@ -134,6 +147,37 @@ function tooMany(): KafkaError {
     'POLICY_VIOLATION',
     `cannot copy over ${MAX_PENDING} delayed messages of one scheduler partition`,
   );
+}
+
+/**
+ * Returns the reason why a cluster has no room for `needed` copied messages, or null. The brokers may still refuse them
+ * later, because of their size or an uneven distribution. The copy can then be resumed.
+ * @param targets the topics that receive the messages, and that may have some of them already
+ */
+export async function lackOfRoom(cluster: Cluster, needed: number, targets: readonly string[]): Promise<string | null> {
+  if (needed === 0) return null;
+  const { brokers, topics } = await cluster.retrying(() => cluster.metadata(null));
+  let free = 0;
+  for (const { nodeId } of brokers) {
+    const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
+    const configs = await cluster
+      .retrying(() => describeConfigs(cluster, broker, { keys: [MAX_MESSAGES_CONFIG] }))
+      .catch((failure: unknown) => {
+        if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return [];
+        throw failure;
+      });
+    free += Number(valuesOf(configs)[MAX_MESSAGES_CONFIG] ?? Number.POSITIVE_INFINITY);
+  }
+  const skipped = new Set(targets);
+  const others = topics.flatMap(({ name, partitions }) =>
+    skipped.has(name!) ? [] : partitions.map(({ partitionIndex: partition }) => ({ topic: name!, partition })),
+  );
+  // An unavailable partition is counted as empty, so that it does not block an unrelated copy.
+  for (const held of (await listOffsetsOnce(cluster, others, SCHEDULED_COUNT_TIMESTAMP)).found.values())
+    free -= Math.max(held, 0);
+  const room = Math.max(0, Math.floor(SCHEDULER_SHARE * free));
+  if (needed <= room) return null;
+  return `this cluster has room for ${count(room, 'delayed message')}, not for ${needed}; raise ${MAX_MESSAGES_CONFIG} and restart its brokers`;
 }
 
 /**

@@ -66,14 +66,14 @@ export class AclSync {
   }
 
   /**
-   * Applies the source's ACLs on one resource type, and deletes the copies of those that the source has revoked.
+   * Applies the source's ACLs on one resource type, and deletes the copies of revoked ones.
    * @param mirrored the resources of this type that belong to the mirror
    * @param isLocal whether a resource is this cluster's own. If it once was the mirror's, it gets no further ACLs.
-   * @returns the number of the source's ACLs that are now in effect
+   * @returns the number of the source's ACLs that are now in effect, and the local resources that some of them cover
    */
-  async copy(resourceType: number, mirrored: readonly string[], isLocal: (name: string) => boolean): Promise<number> {
+  async copy(resourceType: number, mirrored: readonly string[], isLocal: (name: string) => boolean) {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
-    if (acls === undefined) return 0;
+    if (acls === undefined) return { applied: 0, claimed: [] };
     const local = this.#localAcls.filter((acl) => acl.resourceType === resourceType);
     const previous = local.filter((acl) => this.#ledger.has(aclKey(acl)));
     // Include previously mirrored resources, so that a group keeps its ACLs after its offsets have expired in the
@@ -106,7 +106,9 @@ export class AclSync {
     );
     if (revoked.length > 0) await deleteAcls(this.#destination, revoked.map(filterFor));
     await this.#ledger.remove(revoked.map(aclKey));
-    return kept.size;
+    const claimed =
+      this.#scope === 'all' ? [] : previous.filter((acl) => kept.has(aclKey(acl)) && isLocal(acl.resourceName));
+    return { applied: kept.size, claimed: claimed.map(({ resourceName }) => resourceName) };
   }
 }
 

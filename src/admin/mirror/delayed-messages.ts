@@ -20,6 +20,7 @@ import {
   copyPending,
   findPending,
   isAtOrBefore,
+  lackOfRoom,
   type SchedulerLog,
 } from '../copy/pending-messages.ts';
 import { fetchBatches, toLeader } from '../copy/stored-batches.ts';
@@ -62,13 +63,21 @@ export async function mayReadScheduler(cluster: Cluster): Promise<boolean> {
 }
 
 /** Returns a warning if the source cluster has, or might have, undelivered delayed messages for these topics. */
-export async function delayedMessageWarnings(source: Cluster, topics: readonly string[]): Promise<string[]> {
+export async function delayedMessageWarnings(
+  source: Cluster,
+  destination: Cluster,
+  topics: readonly string[],
+): Promise<string[]> {
   try {
     const waiting = await delayedMessageCount(source, topics);
     if (waiting === 0) return [];
-    const outcome = (await mayReadScheduler(source))
-      ? 'a promotion copies them, unless it is forced'
-      : `a promotion cannot copy them, because ${SCHEDULER_PERMISSIONS}`;
+    const obstacle = (await mayReadScheduler(source))
+      ? await lackOfRoom(destination, waiting, topics)
+      : SCHEDULER_PERMISSIONS;
+    const outcome =
+      obstacle === null
+        ? 'a promotion copies them, unless it is forced'
+        : `a promotion cannot copy them, because ${obstacle}`;
     return [`the source has ${count(waiting, 'delayed message')} waiting; ${outcome}`];
   } catch (failure) {
     return [`the source may have delayed messages, which could not be counted: ${failure}`];
@@ -88,7 +97,7 @@ export async function schedulerEndOffsets(source: Cluster): Promise<number[]> {
 
 /**
  * Copies the messages that were pending at the cut, and that have not arrived in the mirror topics since. Resolves with
- * their number. The topics must have stopped mirroring, and must not be writable yet.
+ * the numbers of both kinds. The topics must have stopped mirroring, and must not be writable yet.
  * @param cutOffsets the `schedulerEndOffsets` at a time up to which the topics have been copied completely
  */
 export async function copyDelayedMessages(
@@ -96,7 +105,8 @@ export async function copyDelayedMessages(
   destination: Cluster,
   topics: readonly MirrorTopic[],
   cutOffsets: readonly number[],
-): Promise<number> {
+): Promise<{ copied: number; arrived: number }> {
+  let [copied, arrived] = [0, 0];
   const copies = new Map<string, CopyOfTarget>();
   for (const { name: topic, source: topicId, partitions } of topics) {
     for (let partition = 0; partition < partitions; partition++) {
@@ -104,13 +114,14 @@ export async function copyDelayedMessages(
       let sequences: Map<number, number> | undefined;
       const has: CopyOfTarget['has'] = async ({ producerId, baseSequence }) => {
         sequences ??= await lastSequences(destination, place);
-        return isAtOrBefore(baseSequence, sequences.get(mirroredProducerId(producerId)));
+        const hasArrived = isAtOrBefore(baseSequence, sequences.get(mirroredProducerId(producerId)));
+        if (hasArrived) arrived++;
+        return hasArrived;
       };
       copies.set(partitionKey({ topicId, partition }), { place, has });
     }
   }
   const endOffsets = await schedulerEndOffsets(source);
-  let copied = 0;
   for (const [partition, cutOffset] of cutOffsets.entries()) {
     const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition };
     const log: SchedulerLog = {
@@ -126,7 +137,7 @@ export async function copyDelayedMessages(
     };
     copied += await copyPending(destination, log, copies, await findPending(log, copies));
   }
-  return copied;
+  return { copied, arrived };
 }
 
 /** The last sequence number of each producer in a partition, by producer ID. */

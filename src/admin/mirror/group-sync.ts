@@ -1,6 +1,7 @@
-/** Makes the offsets and configs of mirrored groups equal to those in the source (ADR 0132). */
+/** Makes the offsets and configs of mirrored groups match the source (ADR 0132). */
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -10,6 +11,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { findGroup, listGroups } from '../../client/groups/groups.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
+import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { someOf } from '../copy/account.ts';
 import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
@@ -35,7 +37,7 @@ interface GroupSync {
 
 /**
  * Copies group configs and offsets. A copied offset never points past the mirrored records.
- * @returns the groups that belong to the mirror, and apart from them those that consume other topics in this cluster
+ * @returns the groups that belong to the mirror, and separately the groups that consume other topics in this cluster
  */
 export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
@@ -43,6 +45,15 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
+  // The source may have taken a name before this cluster used it (ADR 0128).
+  const claimed = [...shared].filter(
+    (group) => sync.ownTopics.has(retryTopicOf(group)) || ledger.has(configItem(group, CONFIG_OF.deadLetterTopic)),
+  );
+  if (claimed.length > 0) {
+    notes.push(
+      `the source supplies the retry or dead-letter topic of groups that also consume this cluster's own topics; unless you trust it, use other group IDs for ${someOf(claimed)}`,
+    );
+  }
   // Configs come first, so that a queue never exists without its isolation level.
   const configs = await syncConfigs(sync, groups, shared);
   notes.push(...incompleteQueues(offsets, configs, sync.isLeftOut));
@@ -73,7 +84,7 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   return { groups: [...groups].filter((group) => !shared.has(group)), shared };
 }
 
-/** Returns those of the groups that have ever had members in a cluster. The others were only given offsets. */
+/** Returns the groups that have ever had members in a cluster. The others were only given offsets. */
 async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Promise<Set<string>> {
   const used = new Set<string>();
   for (const { groupId, type, protocolType } of groups.size === 0 ? [] : await listGroups(cluster)) {
@@ -125,7 +136,7 @@ async function mayHaveOffsets(source: Cluster, { group, topic, isShareGroup }: G
 }
 
 /**
- * Copies the configs of groups, except those that this cluster has set itself, and returns the source's.
+ * Copies group configs unless this cluster has set them itself, and returns the source's configs.
  * @param shared the groups that also consume other topics. A config could send their records to a dead-letter topic
  * of the source's choice.
  */
@@ -140,7 +151,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       const configs = await configsOfGroup(source, group);
       found.push({ group, configs });
       const local = await configsOfGroup(destination, group);
-      const item = (name: string): string => JSON.stringify(['config', group, name]);
+      const item = (name: string): string => configItem(group, name);
       const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);
       const mayChange = (name: string) => !shared.has(group) && (local[name] === undefined || ledger.has(item(name)));
       const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
@@ -187,4 +198,8 @@ function offsetKey(offset: GroupOffset): string {
 
 function ledgerItem({ group, topic }: GroupOffset): string {
   return JSON.stringify(['offsets', group, topic]);
+}
+
+function configItem(group: string, name: string): string {
+  return JSON.stringify(['config', group, name]);
 }

@@ -14,6 +14,7 @@ import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { someOf } from '../copy/account.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
@@ -89,7 +90,12 @@ export class MetadataSync {
     const attempt = <T>(what: string, step: Promise<T>) =>
       step.catch((failure) => void result.problems.push(`${what}: ${reasonOf(failure)}`));
     const copyAcls = async (...args: Parameters<AclSync['copy']>): Promise<void> => {
-      result.copied.acls += (await attempt('ACLs', this.#acls.copy(...args))) ?? 0;
+      const { applied = 0, claimed = [] } = (await attempt('ACLs', this.#acls.copy(...args))) ?? {};
+      result.copied.acls += applied;
+      if (claimed.length === 0 || result.problems.length > 0) return;
+      result.notes.push(
+        `ACLs from the source apply to names that this cluster now uses itself; review the ACLs of ${someOf(new Set(claimed))}`,
+      );
     };
     const selects = selectsTopic(definition);
     const leftOut = new Set<string>();

@@ -91,7 +91,8 @@ export async function startMirror(
   const account = new Account();
   for (const topic of topics ?? [])
     adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
-  if (canCheck) (await delayedMessageWarnings(source, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
+  if (canCheck)
+    (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
   neverMirrored(definition).forEach(account.note);
   const fields = { definition: JSON.stringify(stored), promoting: null, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
@@ -177,7 +178,7 @@ export interface PromoteOptions {
   /**
    * How long the source must have received nothing. By default, it is twice the longest recent pause between writes, and
    * at least 2 seconds. With 0, the promotion waits only for the records that the source has now, and then once more for
-   * those that it has received by then.
+   * the records that have arrived in the meantime.
    */
   readonly idleMs?: number | undefined;
   readonly dryRun?: boolean | undefined;

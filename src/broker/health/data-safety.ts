@@ -8,7 +8,7 @@ import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
   readonly logs: Pick<LogManager, 'all' | 'replayLeftovers'>;
-  readonly expiryClock: Pick<ExpiryClock, 'jump'>;
+  readonly expiryClock: Pick<ExpiryClock, 'jump' | 'deliveryLagMs'>;
 }
 
 /**
@@ -32,10 +32,10 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
     ...lostRecordFindings(nodeId, logsWithLostRecords(sources)),
     ...replayFindings(nodeId, sources),
   ];
-  const { jump } = sources.expiryClock;
+  const { jump, deliveryLagMs } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
-    findings.push({ status: 'warning', text, advice: clockJumpAdvice(jump) });
+    findings.push({ status: 'warning', text, advice: clockJumpAdvice(jump, deliveryLagMs) });
   }
   return findings;
 }
@@ -68,9 +68,11 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
       `records of missing partitions were saved to ${count(lostFiles.length, '.log.lost file')} after a crash; run samsa cluster for details`,
     );
   }
-  const { jump } = sources.expiryClock;
+  const { jump, deliveryLagMs } = sources.expiryClock;
   if (jump !== undefined) {
-    problems.push(`the system clock is ${hoursOf(jump)} ahead of the expected time. ${clockJumpAdvice(jump)}`);
+    problems.push(
+      `the system clock is ${hoursOf(jump)} ahead of the expected time. ${clockJumpAdvice(jump, deliveryLagMs)}`,
+    );
   }
   return problems;
 }

@@ -83,9 +83,12 @@ export class CatchUp {
 
   async #readSource(partitions: readonly TopicPartition[]): Promise<SourceState> {
     const source = this.#source;
-    const delayedMessages = await delayedMessageCount(source, [...new Set(partitions.map(({ topic }) => topic))]);
+    const topics = [...new Set(partitions.map(({ topic }) => topic))];
+    let delayedMessages = await delayedMessageCount(source, topics);
     const schedulerOffsets =
       delayedMessages > 0 && (await mayReadScheduler(source)) ? await schedulerEndOffsets(source) : null;
+    // Count again, so that the promotion does not expect messages that were delivered before the cut.
+    if (schedulerOffsets !== null) delayedMessages = await delayedMessageCount(source, topics);
     const ends = await endOffsets(source, partitions);
     const stable = await endOffsets(source, partitions, 'read_committed');
     const unstable = [...ends].filter(([name, offset]) => stable.get(name)! < offset).map(([name]) => name);

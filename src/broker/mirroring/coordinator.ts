@@ -10,6 +10,7 @@ import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { someOf } from '../../admin/copy/account.ts';
+import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
 import { count } from '../../admin/health/finding.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
 import {
@@ -39,6 +40,8 @@ const MAX_REPORTED_CHARS = 400;
 interface Decision extends Pick<SyncResult, 'copied'> {
   readonly notCopied: readonly string[];
   readonly schedulerOffsets: readonly number[] | null;
+  /** How many delayed messages were pending at `schedulerOffsets`, and in how many topics. */
+  readonly expected?: { readonly messages: number; readonly topics: number };
 }
 
 /** A sync holds the source's topics, configs, offsets and ACLs in memory, and the source decides how many there are. */
@@ -169,10 +172,7 @@ export class MirrorCoordinator {
     const { cluster, sync, definition } = this.#source;
     const runSync = async (): Promise<SyncResult> => {
       const result = await sync.run();
-      const delayed = await delayedMessageWarnings(
-        cluster,
-        this.#topics().map(({ name }) => name),
-      );
+      const delayed = await delayedMessageWarnings(cluster, this.#destination, this.#topicNames());
       this.#setResult({ problems: result.problems, notes: [...delayed, ...result.notes] });
       return result;
     };
@@ -195,6 +195,10 @@ export class MirrorCoordinator {
     // Without an idle time, the goal is still the one from before the sync.
     if (catchUp.state === goal && catchUp.finalSync === undefined) return catchUp.restartAfter(synced);
     const { schedulerOffsets, delayedMessages, unstable } = catchUp.state!;
+    const names = this.#topicNames();
+    const lack = schedulerOffsets === null ? null : await lackOfRoom(this.#destination, delayedMessages, names);
+    this.#waitingFor = lack && `capacity: ${lack}`;
+    if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
     const notCopied = [
       ...(delayedMessages > 0 && schedulerOffsets === null
         ? [`${count(delayedMessages, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`]
@@ -206,6 +210,7 @@ export class MirrorCoordinator {
     const decision: Decision = {
       copied,
       schedulerOffsets,
+      expected: { messages: delayedMessages, topics: names.length },
       notCopied: [...some(notCopied), ...neverMirrored(definition)],
     };
     // Record the decision to promote in the metadata before acting on it. A promotion cannot be undone, and another
@@ -215,12 +220,11 @@ export class MirrorCoordinator {
 
   async #promote(): Promise<void> {
     const decision = parseDecision(this.#field('stopping')!);
-    const names = this.#topics().map(({ name }) => name);
-    let [delayedMessages, leftBehind] = [0, [] as string[]];
-    await promoteTopics(this.#destination, names, async (topics) => {
+    let [delayedMessages, missing, leftBehind] = [0, 0, [] as string[]];
+    await promoteTopics(this.#destination, this.#topicNames(), async (topics) => {
       if (decision === undefined) return;
-      delayedMessages = await this.#copyDelayed(topics, decision);
-      const found = this.#leftBehind(topics, delayedMessages > 0).then((sentences) => {
+      [delayedMessages, missing] = await this.#copyDelayed(topics, decision);
+      const found = this.#leftBehind(topics, delayedMessages > 0 && missing === 0).then((sentences) => {
         leftBehind = sentences;
       });
       await waitAtMost(
@@ -233,7 +237,12 @@ export class MirrorCoordinator {
     if (this.#topics().length > 0) return;
     const account = decision && {
       copied: { ...decision.copied, delayedMessages },
-      notCopied: [...leftBehind, ...decision.notCopied, LATER_RECORDS],
+      notCopied: [
+        ...(missing > 0 ? [missingMessages(missing)] : []),
+        ...leftBehind,
+        ...decision.notCopied,
+        LATER_RECORDS,
+      ],
     };
     if (account !== undefined) this.#onPromoted(account);
     this.#logger.info({ mirror: this.#name, ...account }, `promoted mirror ${this.#name}; its topics are now writable`);
@@ -241,11 +250,22 @@ export class MirrorCoordinator {
     await removeMirror(this.#destination, this.#name);
   }
 
-  async #copyDelayed(topics: readonly MirrorTopic[], { schedulerOffsets }: Decision): Promise<number> {
-    if (schedulerOffsets === null || topics.length === 0) return 0;
+  /** Resolves with the number of messages that it copied, and the number that the source's log no longer has. */
+  async #copyDelayed(
+    topics: readonly MirrorTopic[],
+    { schedulerOffsets, expected }: Decision,
+  ): Promise<[number, number]> {
+    if (schedulerOffsets === null || topics.length === 0) return [0, 0];
     try {
       if (this.#source instanceof Error) throw this.#source;
-      return await copyDelayedMessages(this.#source.cluster, this.#destination, topics, schedulerOffsets);
+      const { copied, arrived } = await copyDelayedMessages(
+        this.#source.cluster,
+        this.#destination,
+        topics,
+        schedulerOffsets,
+      );
+      // If some topics are writable already, an earlier attempt has finished copying.
+      return [copied, expected?.topics === topics.length ? Math.max(0, expected.messages - copied - arrived) : 0];
     } catch (cause) {
       throw new Error(`cannot copy the delayed messages, which --force would leave out: ${reasonOf(cause)}`);
     }
@@ -261,6 +281,10 @@ export class MirrorCoordinator {
     const places = someOf(behind.map(([name]) => `${name} from offset ${local.get(name)}`));
     const exception = hasDelayedMessages ? ', unless they are delayed messages, which are delivered here too' : '';
     return [`the source is still receiving records, which are left behind${exception}: ${places}`];
+  }
+
+  #topicNames(): string[] {
+    return this.#topics().map(({ name }) => name);
   }
 
   #topics(): MirrorTopic[] {
@@ -283,6 +307,13 @@ export class MirrorCoordinator {
 }
 
 const LATER_RECORDS = 'records that the source receives from now on stay there; check that no producer still uses it';
+
+function missingMessages(missing: number): string {
+  return (
+    `up to ${count(missing, 'delayed message')}, which the source had not committed, or has delivered or cancelled and ` +
+    "then compacted away during the promotion; the delivered ones are at the end of the source's topics"
+  );
+}
 
 /** Returns undefined for a forced promotion. */
 function parseDecision(text: string): Decision | undefined {

@@ -235,6 +235,7 @@ export async function openNode(
       : new Authorizer({
           ...acls,
           deadLetterPrefix,
+          configs: () => image().configsByResource,
           acls: () => (isLoaded ? securityRecords(image()).acls : undefined),
         });
   const parts = {

@@ -11,6 +11,7 @@ import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import { idOfCopy, newIds } from './message-ids.ts';
 import { decodeCopy, type Receipt, type SchedulerRecord, type SchedulerRequest, sizeOf } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
+import { ownerKey } from './usage.ts';
 
 /**
  * The number of receipts kept per producer for detecting retries. It equals the number of batches that a partition log
@@ -28,7 +29,7 @@ export interface Situation {
   readonly nowMs: number;
   readonly random: Pick<Random, 'bytes'>;
   /**
-   * How many milliseconds the expiry clock is deliberately kept behind the wall clock after a jump in the system time.
+   * How many milliseconds the delivery time is deliberately kept behind the wall clock after a jump in the system time.
    * Normally 0.
    */
   readonly heldMs: number;
@@ -94,7 +95,7 @@ export function storeCopies(
     if (stored !== undefined) throw new KafkaError('INVALID_RECORD', `message ID ${id} is in use by another partition`);
     if (refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
     const headers = copy.headers.filter((header) => !isScheduleHeader(header));
-    const message = { ...copy, topicId, partition, headers };
+    const message = { ...copy, topicId, partition, headers, owner: ownerKey(copy.owner) };
     decided.push({ kind: 'message', key: { id }, value: message, startsBatch: batchBytes === 0 });
     batchBytes += sizeOf(message);
     if (batchBytes >= BATCH_BYTES) batchBytes = 0;

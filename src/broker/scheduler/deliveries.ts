@@ -67,8 +67,8 @@ export interface SchedulerStats {
 
 export interface DeliveryPorts {
   readonly clock: Clock;
-  /** The clock that determines which messages are due. See `ExpiryClock`. */
-  readonly expiryClock: Pick<Clock, 'now'>;
+  /** The clock that determines which messages are due. See `ExpiryClock.deliveryLagMs`. */
+  readonly dueClock: Pick<Clock, 'now'>;
   readonly image: () => MetadataImage;
   readonly producerIds: { next(): Promise<number> };
   readonly maxMessageBytes: (topic: string) => number;
@@ -112,7 +112,7 @@ interface Progress {
   timer: Timer | undefined;
   timerMs: number;
   isRunning: boolean;
-  /** The time at which delivery of the most recent batch started, according to the expiry clock. */
+  /** The time at which delivery of the most recent batch started, according to `dueClock`. */
   beganMs: number;
   /** The messages that are due up to this time have been prefetched. */
   prefetchedMs: number;
@@ -173,10 +173,10 @@ export class Deliveries {
    */
   async #prefetch(): Promise<void> {
     const { index } = this.#state;
-    const { clock, expiryClock } = this.#ports;
+    const { clock, dueClock } = this.#ports;
     this.#isPrefetching = true;
     for (const [target, progress] of this.#progress) {
-      const nowMs = expiryClock.now();
+      const nowMs = dueClock.now();
       // Skip targets that have nothing due soon, or that have a backlog.
       if (Math.abs(index.nextDueMs(target.number) - nowMs) > PREFETCH_MS) continue;
       await nextTurn(clock);
@@ -209,22 +209,22 @@ export class Deliveries {
   }
 
   #arm(target: Target): void {
-    const { clock, expiryClock } = this.#ports;
+    const { clock, dueClock } = this.#ports;
     const progress = getOrInsert(this.#progress, target, newProgress);
     const dueMs = this.#dueMs(target, progress);
     if (progress.isRunning || dueMs >= progress.timerMs || this.#stopping.signal.aborted) return;
     progress.timer?.cancel();
     progress.timerMs = dueMs;
-    progress.timer = clock.after(dueMs - expiryClock.now(), () => void this.#run(target, progress));
+    progress.timer = clock.after(dueMs - dueClock.now(), () => void this.#run(target, progress));
   }
 
   async #run(target: Target, progress: Progress): Promise<void> {
-    const { clock, expiryClock, permits } = this.#ports;
+    const { clock, dueClock, permits } = this.#ports;
     const { signal } = this.#stopping;
     progress.timerMs = Number.POSITIVE_INFINITY;
     progress.isRunning = true;
     let failures = 0;
-    while (!signal.aborted && this.#dueMs(target, progress) <= expiryClock.now()) {
+    while (!signal.aborted && this.#dueMs(target, progress) <= dueClock.now()) {
       try {
         await permits.run(signal, () => this.#deliver(target, progress));
         failures = 0;
@@ -287,12 +287,12 @@ export class Deliveries {
    * delivery record for the rest.
    */
   async #begin(target: Target, topic: TopicImage, progress: Progress): Promise<ScheduledMessage[]> {
-    const { clock, expiryClock, producerIds, maxMessageBytes } = this.#ports;
+    const { clock, dueClock, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
     const { read, release } = this.#log.reader();
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
-    progress.beganMs = expiryClock.now();
+    progress.beganMs = dueClock.now();
     for (const id of index.due(target.number, progress.beganMs, progress.maxMessages)) {
       const entry = index.get(id);
       if (entry === undefined) continue;
@@ -352,7 +352,7 @@ export class Deliveries {
 
   /** Postpones a message that cannot be delivered now, so that it does not block the others. */
   #postpone(target: Target, id: number, failure: unknown): void {
-    this.#state.index.postpone(id, this.#ports.expiryClock.now() + REJECTED_DELAY_MS);
+    this.#state.index.postpone(id, this.#ports.dueClock.now() + REJECTED_DELAY_MS);
     this.#warn(target, failure, id);
   }
 

@@ -28,7 +28,7 @@ import {
   schedulerRecordSerde,
 } from './records.ts';
 import { SchedulerShard } from './scheduler-shard.ts';
-import { type Amount, refusalOf } from './usage.ts';
+import { type Amount, COPIES, refusalOf } from './usage.ts';
 
 const WRITE_TIMEOUT_MS = 5_000;
 const LOAD_BUFFER_BYTES = 256 * 1024;
@@ -37,8 +37,8 @@ const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
 
-export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' | 'stats'> {
-  readonly expiryClock: Pick<ExpiryClock, 'now' | 'jump'>;
+export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'stats'> {
+  readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
   readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
@@ -139,7 +139,7 @@ export class MessageScheduler implements Coordinator {
     const operation = (shard: SchedulerShard) => {
       shard.checkCurrent();
       const { state } = shard;
-      const heldMs = expiryClock.jump?.aheadMs ?? 0;
+      const heldMs = expiryClock.deliveryLagMs;
       const refusal = this.#refusal(request, request.isAppended);
       const situation = { state, nowMs: clock.now(), random, heldMs, refusal };
       if (request.isCopy) {
@@ -191,13 +191,15 @@ export class MessageScheduler implements Coordinator {
     return { byTopic, overdueMs };
   }
 
-  #refusal(request: SchedulerRequest, isAppended: boolean): string | null {
+  #refusal({ topicId, owner, isCopy }: SchedulerRequest, isAppended: boolean): string | null {
     const usages = Array.from(this.#loaded.values(), ({ state }) => state.usage);
-    return refusalOf(usages, this.#options.limits, request, isAppended);
+    return refusalOf(usages, this.#options.limits, { topicId, payer: isCopy ? COPIES : owner }, isAppended);
   }
 
   #buildShard({ partition: topicPartition }: ShardPorts<SchedulerRecord>): SchedulerShard {
     const { partition } = topicPartition;
+    const { clock, expiryClock } = this.#options;
+    const dueClock = { now: () => clock.now() - expiryClock.deliveryLagMs };
     const shard: SchedulerShard = new SchedulerShard(
       {
         partition: topicPartition,
@@ -212,7 +214,7 @@ export class MessageScheduler implements Coordinator {
           if (leaderEpoch !== undefined) this.#stale.set(partition, leaderEpoch);
         },
       },
-      { ...this.#options, permits: this.#permits, stats: this.stats },
+      { ...this.#options, dueClock, permits: this.#permits, stats: this.stats },
     );
     return shard;
   }

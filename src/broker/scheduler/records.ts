@@ -86,7 +86,7 @@ export type SchedulerRecord =
       readonly value: ScheduledMessage | null;
       /** Whether this record starts a new batch (see `RecordSerde.encode`). This field is not written to the log. */
       readonly startsBatch?: boolean;
-      /** The due time on the expiry clock, if that differs from `dueMs`. Not stored. */
+      /** The due time on the scheduler's `dueClock`, if that differs from `dueMs`. Not stored. */
       readonly heldDueMs?: number | undefined;
     }
   | {
@@ -180,7 +180,10 @@ export function decodeCopy(key: Buffer | null, value: Buffer | null): ScheduledM
   for (let field = 0; field < 2; field++) reader.slice(Math.max(reader.bytesLength(true), 0));
   if (reader.arrayLength(true, 3) > MAX_HEADERS) throw new DecodeError('a copied message has too many headers');
   const { originalId = -1, ...message } = decodeMessage(value);
-  return { ...message, originalId: originalId < 0 ? bodyOf(messageKey, VERSION, key).id : originalId };
+  const id = originalId < 0 ? bodyOf(messageKey, VERSION, key).id : originalId;
+  // A message without an original ID would not count as a copy.
+  if (!(id >= 0 && Number.isSafeInteger(id))) throw new DecodeError(`a copied message has the invalid ID ${id}`);
+  return { ...message, originalId: id };
 }
 
 const requestSchema = schedulerSchema('SchedulerRequest', {

@@ -68,7 +68,7 @@ export class SchedulerState {
 
   #add(id: number, offset: number, dueMs: number, message: ScheduledMessage, producerId: number): void {
     const target = this.#target(message);
-    const account = this.usage.open(message.topicId, message.owner);
+    const account = this.usage.open(message.topicId, message.owner, (message.originalId ?? -1) >= 0);
     const bytes = sizeOf(message);
     this.index.add(id, { offset, dueMs, target: target.number, account: account.number, bytes });
     target.count++;

@@ -1,5 +1,6 @@
 /** Counts pending messages by who scheduled them, and decides whether there is room for more (ADR 0126). */
 import { createHash } from 'node:crypto';
+import { SCHEDULER_SHARE } from '../../../protocol/scheduler-log.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 export interface Amount {
@@ -13,7 +14,15 @@ export interface Account extends Amount {
   readonly number: number;
   readonly topicId: string;
   readonly owner: string;
+  /** Whose share the messages use: the owner's, or that of `COPIES`. */
+  readonly payer: string;
 }
+
+/**
+ * The payer for all messages from restores and mirrors. Their owner is only a claim of the source, which must not be able
+ * to use up a local user's share, or to gain a share for each name that it invents (ADR 0128). No client has this key.
+ */
+export const COPIES = '(copies)';
 
 /** The memory of an account, or of one producer's receipts, as a number of messages. */
 export const ENTRY_WEIGHT = 10;
@@ -23,7 +32,7 @@ const MAX_OWNER_LENGTH = 100;
  * The fractions of a limit that may be in use: in total, by one owner (of what the others have left), and by one owner
  * for one topic.
  */
-const SHARES = { total: 1, owner: 0.75, topic: 0.5 };
+const SHARES = { total: 1, owner: SCHEDULER_SHARE, topic: 0.5 };
 /**
  * The shares for a batch whose other records have already been appended to the target. Rejecting its scheduled records
  * would fail only part of the batch. A limit is still needed, because a producer could resend an appended batch with
@@ -41,20 +50,21 @@ const nothing = (): Amount => ({ messages: 0, bytes: 0 });
 /** The usage of one scheduler partition. */
 export class Usage {
   readonly total = nothing();
-  readonly #owners = new Map<string, Amount>();
+  readonly #payers = new Map<string, Amount>();
   readonly #accounts = new Map<string, Account>();
   readonly #numbered = new Map<number, Account>();
   #nextNumber = 0;
 
   /** Returns an account, which must be charged right away. */
-  open(topicId: string, client: string): Account {
+  open(topicId: string, client: string, isCopy = false): Account {
     const owner = ownerKey(client);
-    return getOrInsert(this.#accounts, topicId + owner, () => {
+    const names = { topicId, owner, payer: isCopy ? COPIES : owner };
+    return getOrInsert(this.#accounts, keyOf(names), () => {
       do this.#nextNumber = (this.#nextNumber + 1) % 2 ** 31;
       while (this.#numbered.has(this.#nextNumber));
-      const account = { number: this.#nextNumber, topicId, owner, ...nothing() };
+      const account = { number: this.#nextNumber, ...names, ...nothing() };
       this.#numbered.set(account.number, account);
-      this.total.messages += ENTRY_WEIGHT;
+      this.#chargeEntry(account, ENTRY_WEIGHT);
       return account;
     });
   }
@@ -65,33 +75,45 @@ export class Usage {
 
   /** Negative amounts are refunds. An account is closed when nothing is charged to it. */
   charge(account: Account, messages: number, bytes: number): void {
-    const ofOwner = getOrInsert(this.#owners, account.owner, nothing);
-    for (const amount of [this.total, ofOwner, account]) {
+    const ofPayer = getOrInsert(this.#payers, account.payer, nothing);
+    for (const amount of [this.total, ofPayer, account]) {
       amount.messages += messages;
       amount.bytes += bytes;
     }
-    if (ofOwner.messages === 0) this.#owners.delete(account.owner);
     if (account.messages > 0) return;
-    this.#accounts.delete(account.topicId + account.owner);
+    this.#accounts.delete(keyOf(account));
     this.#numbered.delete(account.number);
-    this.total.messages -= ENTRY_WEIGHT;
+    this.#chargeEntry(account, -ENTRY_WEIGHT);
+    if (ofPayer.messages === 0) this.#payers.delete(account.payer);
   }
 
-  /** The usage of an owner, for all topics or for one. */
-  of(owner: string, topicId?: string): Amount | undefined {
-    return topicId === undefined ? this.#owners.get(owner) : this.#accounts.get(topicId + owner);
+  /** Copies pay for their accounts, because their source decides how many owners there are. */
+  #chargeEntry({ payer }: Account, weight: number): void {
+    this.total.messages += weight;
+    if (payer === COPIES) getOrInsert(this.#payers, payer, nothing).messages += weight;
+  }
+
+  /** The usage of a payer, for all topics or for one. */
+  of(payer: string, topicId?: string): Amount | undefined {
+    return topicId === undefined
+      ? this.#payers.get(payer)
+      : this.#accounts.get(keyOf({ topicId, owner: payer, payer }));
   }
 }
 
+function keyOf({ topicId, owner, payer }: Pick<Account, 'topicId' | 'owner' | 'payer'>): string {
+  return `${topicId}${payer === COPIES ? '+' : ' '}${owner}`;
+}
+
 /**
- * Returns the reason to reject an owner's new messages for a topic, or null if there is capacity.
+ * Returns the reason to reject a payer's new messages for a topic, or null if there is capacity.
  * @param usages the partitions that this broker leads
- * @param owner empty for copies from another cluster, which only the total limits
+ * @param payer empty for a request that only counts messages
  */
 export function refusalOf(
   usages: readonly Usage[],
   limits: Readonly<Amount>,
-  { topicId, owner }: Pick<Account, 'topicId' | 'owner'>,
+  { topicId, payer }: Pick<Account, 'topicId' | 'payer'>,
   isAppended: boolean,
 ): string | null {
   const shares = isAppended ? APPENDED_SHARES : SHARES;
@@ -100,16 +122,17 @@ export function refusalOf(
       usages.reduce((all, usage) => all + (amountOf(usage)?.[unit] ?? 0), 0);
     const limit = limits[unit];
     const total = sum((usage) => usage.total);
-    const held = owner === '' ? 0 : sum((usage) => usage.of(owner));
+    const held = payer === '' ? 0 : sum((usage) => usage.of(payer));
     const isOverShare =
       held > 0 &&
       (held >= shares.owner * (limit - (total - held)) ||
-        sum((usage) => usage.of(owner, topicId)) >= shares.topic * limit);
+        (payer !== COPIES && sum((usage) => usage.of(payer, topicId)) >= shares.topic * limit));
     if (total < shares.total * limit && !isOverShare) continue;
-    return (
-      `too many scheduled messages: a broker holds at most ${limit} ${unit}. One user may have three quarters of what ` +
-      `others leave, and half of the limit for one topic. Cancel some, or raise samsa.scheduler.max.${unit}`
-    );
+    const share =
+      payer === COPIES
+        ? 'Restores and mirrors together may have three quarters of what others leave'
+        : 'One user may have three quarters of what others leave, and half of the limit for one topic';
+    return `too many scheduled messages: a broker holds at most ${limit} ${unit}. ${share}. Cancel some, or raise samsa.scheduler.max.${unit}`;
   }
   return null;
 }

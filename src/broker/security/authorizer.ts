@@ -27,6 +27,7 @@ import { textKey } from '../../common/collections/safe-keys.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
+import { type Configs, configResource } from '../metadata/image/image.ts';
 
 export interface AuthorizerOptions {
   /**
@@ -41,6 +42,8 @@ export interface AuthorizerOptions {
   readonly allowIfNoAcl: boolean;
   /** `errors.deadletterqueue.topic.name.prefix` */
   readonly deadLetterPrefix: () => string;
+  /** The `configsByResource` of the current metadata image. */
+  readonly configs: () => ReadonlyMap<string, Configs>;
 }
 
 /** The client that sends a request. */
@@ -76,7 +79,10 @@ export class Authorizer {
   readonly #options: AuthorizerOptions;
   #acls: ReadonlyMap<string, Acl> | undefined;
   #index = new AclIndex([]);
-  /** Cached decisions, cleared when the ACLs change. */
+  #configs: ReadonlyMap<string, Configs> | undefined;
+  /** The dead-letter topics of the groups that have ACLs. Empty without `allowIfNoAcl`. */
+  #protectedDeadLetters = new Set<string>();
+  /** Cached decisions, cleared when the ACLs change, or the configs that they depend on. */
   readonly #decisions = new LRUCache<string, AccessDecision>({
     maxSize: MAX_DECISIONS_BYTES,
     sizeCalculation: ({ name }, key) => DECISION_BYTES + 2 * (key.length + name.length),
@@ -132,10 +138,21 @@ export class Authorizer {
     // Kafka has no error code for ACLs that are not loaded yet, so use UNKNOWN_SERVER_ERROR as Kafka does.
     // CLUSTER_AUTHORIZATION_FAILED would make the requesting node shut down.
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
-    if (acls === this.#acls) return;
+    const configs = this.#options.allowIfNoAcl ? this.#options.configs() : undefined;
+    if (acls === this.#acls && configs === this.#configs) return;
+    if (acls !== this.#acls) this.#index = new AclIndex(acls.values());
     this.#acls = acls;
-    this.#index = new AclIndex(acls.values());
+    this.#configs = configs;
+    this.#protectedDeadLetters = new Set();
+    for (const [key, values] of configs ?? []) {
+      const topic = values.get('errors.deadletterqueue.topic.name')?.trim();
+      if (topic && this.#hasAcls(ResourceType.GROUP, configResource(key).name)) this.#protectedDeadLetters.add(topic);
+    }
     this.#decisions.clear();
+  }
+
+  #hasAcls(resourceType: number, name: string): boolean {
+    return !this.#index.forResource(resourceType, name).next().done;
   }
 
   #decide(
@@ -179,14 +196,19 @@ export class Authorizer {
   }
 
   /**
-   * Whether a resource gives access to another one that may be protected. A retry topic holds jobs from whichever topics
-   * its queue reads. The state of a dead-letter topic, and its transactional ID, decide which letters run again.
+   * Whether a resource gives access to another one that may be protected. Retry and dead-letter topics hold jobs from
+   * whichever topics their queue reads. The state of a dead-letter topic, and its transactional ID, decide which letters run again.
    */
   #needsAcl(resourceType: number, name: string): boolean {
-    if (resourceType === ResourceType.TOPIC && name.startsWith(RETRY_TOPIC_PREFIX)) return true;
+    if (
+      resourceType === ResourceType.TOPIC &&
+      (name.startsWith(RETRY_TOPIC_PREFIX) || this.#protectedDeadLetters.has(name))
+    )
+      return true;
     if (resourceType !== ResourceType.TOPIC && resourceType !== ResourceType.TRANSACTIONAL_ID) return false;
     if (!name.endsWith(RESOLVED_TOPIC_SUFFIX) || !name.startsWith(this.#options.deadLetterPrefix())) return false;
-    return !this.#index.forResource(ResourceType.TOPIC, name.slice(0, -RESOLVED_TOPIC_SUFFIX.length)).next().done;
+    const letters = name.slice(0, -RESOLVED_TOPIC_SUFFIX.length);
+    return this.#protectedDeadLetters.has(letters) || this.#hasAcls(ResourceType.TOPIC, letters);
   }
 
   #isAbout(acl: Acl, { host }: Requester, principal: string): boolean {

@@ -17,6 +17,7 @@ import { ExitCode } from '../exit-code.ts';
 import { printNotCopied } from './account.ts';
 import { printAcls } from './acl.ts';
 import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
+import { printQuotas } from './user.ts';
 
 const STORE_TIMEOUT_MS = 30_000;
 
@@ -137,6 +138,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     const rows = topics.flatMap(({ topic, from, partitions }) => partitions.map((each) => ({ topic, from, ...each })));
     if (!output.isJson) output.table(rows, ['topic', 'from', 'partition', 'start', 'end']);
     if (!output.isJson && acls > 0) printAcls(output, result.aclRules);
+    if (!output.isJson && result.quotas.length > 0) printQuotas(output, result.quotas);
     const content = [
       count(topics.length, 'topic'),
       count(groups.length, 'group'),

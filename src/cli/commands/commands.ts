@@ -389,7 +389,7 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('-c, --config <key=value>', 'override a topic config, such as retention.ms=-1', collect)
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
     .option('--no-schemas', 'leave the schema registry as it is')
-    .option('--all-acls', 'also restore the ACLs that reach beyond the restored topics and groups')
+    .option('--all-acls', 'also restore quotas, and the ACLs that reach beyond the restored topics and groups')
     .option('--no-history', 'skip the group and transaction history and delayed messages, if they are damaged')
     .option('--skip-active-groups', 'restore even though groups with members will not get their offsets')
     .option(...SCHEMAS_TOPIC)

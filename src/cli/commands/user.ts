@@ -1,6 +1,6 @@
 /** `samsa user`: manages SCRAM users and quotas. */
 import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
-import { alterQuotas, describeQuotas } from '../../admin/quotas.ts';
+import { alterQuotas, describeQuotas, type Quota } from '../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
 import { byText } from './output.ts';
 import { parseConfig, type Session, UsageError } from './session.ts';
@@ -100,8 +100,12 @@ export async function quota(
     });
     await alterQuotas(cluster, owner, values);
   }
+  printQuotas(output, await describeQuotas(cluster, owner));
+}
+
+export function printQuotas(output: Session['output'], quotas: readonly Quota[]): void {
   const shown = (name: string | null | undefined) => (name === null ? '(default)' : (name ?? null));
-  const rows = (await describeQuotas(cluster, owner)).flatMap(({ owner: of, values }) =>
+  const rows = quotas.flatMap(({ owner: of, values }) =>
     Object.entries(values).map(([key, value]) => ({
       user: shown(of.user),
       'client-id': shown(of['client-id']),

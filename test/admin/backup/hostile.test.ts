@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
+import { describeQuotas } from '../../../src/admin/quotas.ts';
 import { ARCHIVES, editBackup } from '../../fuzz/corpus/archives.ts';
 import { startNode, temporaryDirectory } from './support.ts';
 
@@ -45,13 +46,26 @@ test('an edited backup grants nothing beyond what it restores, and a dry run lis
   editBackup(directory, (backup) => JSON.stringify({ ...backup, acls, offsets }));
   const { cluster, run, json } = await startNode({ topics: { payroll: 1 }, configs: SECURED });
   await json('group', 'reset', 'hr', '--to', 'earliest', '--topic', 'payroll');
-  const { stdout } = await run('restore', '--from', directory, '--dry-run', '--all-acls');
+  const { stdout, stderr } = await run('restore', '--from', directory, '--dry-run', '--all-acls');
+  expect(stderr).toContain('grants rights on the whole cluster to User:mallory');
   expect(stdout).toMatch(/User:mallory +allow +all +cluster/);
   expect(await run('restore', '--from', directory)).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/5 ACLs .* --all-acls/),
   });
   expect(await readAcls(cluster)).toEqual([acl(TOPIC, 'orders')]);
+});
+
+test('an edited backup adds quotas only with --all-acls, and a dry run lists them', async () => {
+  const directory = await backUp();
+  const quotas = [{ owner: { user: 'alice' }, values: { producer_byte_rate: 1 } }];
+  editBackup(directory, (backup) => JSON.stringify({ ...backup, quotas }));
+  const { cluster, run } = await startNode();
+  const { stdout } = await run('restore', '--from', directory, '--dry-run', '--all-acls');
+  const { stderr } = await run('restore', '--from', directory);
+  expect(await describeQuotas(cluster)).toEqual([]);
+  expect(stderr).toMatch(/quotas .* --all-acls/);
+  expect(stdout).toMatch(/alice .*producer_byte_rate +1/);
 });
 
 test("an edited backup cannot choose the dead-letter topic of the cluster's own queue", async () => {

@@ -51,15 +51,33 @@ it('the expiry clock keeps running during the grace period after a clock jump, a
   expect(expiryClock.now()).toBe(NOW + 119 * MINUTE_MS + 8 * DAY_MS);
 });
 
-it('after a weekend of downtime, the warning says that overdue jobs are held back, and how to release them', async () => {
+it('after 8 days of downtime, the warning says that overdue jobs are held back, and how to release them', async () => {
   const { ports } = await opened();
-  await ports.fs.replaceFile('/data/.samsa-clock', `${NOW - 2 * DAY_MS} -1\n`);
+  await ports.fs.replaceFile('/data/.samsa-clock', `${NOW - 8 * DAY_MS} -1\n`);
   const warnings: unknown[] = [];
   const logger = { ...silentLogger, warn: (_: unknown, message?: string) => void warnings.push(message) };
   const clock = new ExpiryClock({ ...ports, logger, directory: '/data', suspendedMs: () => 0, graceMs: () => DAY_MS });
   clock.start();
   await clock.stop();
   expect(warnings).toEqual([expect.stringMatching(/delayed messages and retries .* held back.*grace\.ms=0/)]);
+});
+
+it('after a weekend of downtime, only expiry waits, but a further jump holds back deliveries, also across restarts', async () => {
+  const { clock, ports } = await opened();
+  await ports.fs.replaceFile('/data/.samsa-clock', `${NOW - 3 * DAY_MS} -1\n`);
+  const run = async (skewMs = clock.skewMs) => {
+    const expiryClock = new ExpiryClock({ ...ports, directory: '/data', suspendedMs: () => 0, graceMs: () => DAY_MS });
+    expiryClock.start();
+    clock.skewMs = skewMs;
+    await clock.advance(MINUTE_MS);
+    await expiryClock.stop();
+    return [clock.now() - expiryClock.now(), expiryClock.deliveryLagMs].map((ms) => Math.round(ms / DAY_MS));
+  };
+  expect(await run()).toEqual([3, 0]);
+  clock.skewMs = 6 * DAY_MS;
+  expect(await run()).toEqual([9, 0]);
+  expect(await run(8 * DAY_MS)).toEqual([11, 2]);
+  expect(await run()).toEqual([11, 11]);
 });
 
 it('compaction pauses during the grace period after a clock jump', async () => {

@@ -26,6 +26,7 @@ function authorizer(acls: readonly Partial<Acl>[], options: { superUsers?: strin
   return new Authorizer({
     acls: () => entries,
     deadLetterPrefix: () => 'dlq.',
+    configs: () => new Map(),
     superUsers: new Set(options.superUsers),
     allowIfNoAcl: options.allowIfNoAcl ?? false,
   });
@@ -46,6 +47,19 @@ describe('an authorizer', () => {
     expect(['dlq.open.resolved', 'tickets.resolved'].filter((name) => !mayWrite(name))).toEqual([]);
     const granted = authorizer([{ resourceName: 'samsa.retry.pay' }], { allowIfNoAcl: true });
     expect(granted.isAllowed(alice, READ, TOPIC, 'samsa.retry.pay')).toBe(true);
+  });
+
+  it('does not open the dead-letter topic of a group that has ACLs', () => {
+    const acls = new Map([['1', acl({ resourceType: ResourceType.GROUP, resourceName: 'pay' })]]);
+    let configs = new Map<string, Map<string, string>>();
+    const options = { superUsers: new Set<string>(), allowIfNoAcl: true, deadLetterPrefix: () => 'dlq.' };
+    const asked = new Authorizer({ ...options, acls: () => acls, configs: () => configs });
+    const names = ['dlq.pay', 'dlq.pay.resolved', 'dlq.open', 'dlq.connect'];
+    const open = () => names.filter((name) => asked.isAllowed(user('eve'), WRITE, TOPIC, name));
+    expect(open()).toEqual(names);
+    const key = 'errors.deadletterqueue.topic.name';
+    configs = new Map(['pay', 'open'].map((group) => [`32:${group}`, new Map([[key, `dlq.${group}`]])]));
+    expect(open()).toEqual(['dlq.open', 'dlq.connect']);
   });
 
   it('allows what an ACL allows, and nothing else', () => {
@@ -111,6 +125,7 @@ describe('an authorizer', () => {
       superUsers: new Set(),
       allowIfNoAcl: false,
       deadLetterPrefix: () => 'dlq.',
+      configs: () => new Map(),
     });
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
     entries = new Map([['1', acl({})]]);

@@ -56,6 +56,7 @@ test('the authorization cache evicts entries sooner if their names are long', ()
       superUsers: new Set(),
       allowIfNoAcl: false,
       deadLetterPrefix: () => 'dlq.',
+      configs: () => new Map(),
     });
     const requester = { principal: { type: 'User', name: 'a', tokenAuthenticated: false }, host: '127.0.0.1' };
     const decide = (name: string) => authorizer.decide(requester, AclOperation.READ, ResourceType.GROUP, name);

@@ -1,20 +1,29 @@
 /** Sources, archives and unlucky timing that must not cost the destination its jobs, its schemas or its memory. */
 
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
-import { promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { createMirrorTopic } from '../../../src/admin/mirror/mirror-topics.ts';
+import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
+import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
+import { CLIENT } from '../broker-cluster.ts';
 import { AUTHORIZER, Sites } from './sites.ts';
 
 async function start(settings = {}) {
@@ -36,6 +45,125 @@ it.each(['samsa.retry.jobs', 'dlq.jobs.resolved'])(
   },
 );
 
+it.each(['restore', 'mirror'] as const)(
+  "a %s does not supply the dead-letter topic of this cluster's own queue",
+  async (how) => {
+    const { world, old, fresh } = await start();
+    await world.createQueue(fresh);
+    await world.deleteTopic(fresh, 'dlq.jobs');
+    await world.finish(new Producer(old.cluster).send('dlq.jobs', [{ value: '"injected"' }]));
+    const outcome = await (how === 'restore'
+      ? world.backUp(old).then(() => world.restore(fresh))
+      : world.mirror(old, fresh).then(() => world.promote(fresh))
+    ).then(({ notCopied }) => notCopied.join(), String);
+    expect(outcome).toMatch(/dlq\.jobs .*would change a queue of this cluster/);
+    expect((await world.finish(fresh.cluster.metadata(null))).topics.map(({ name }) => name)).not.toContain('dlq.jobs');
+  },
+);
+
+it("a mirror warns if a queue of this cluster has inherited the source's dead-letter topic", async () => {
+  const { world, old, fresh } = await start();
+  await world.createQueue(old);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const notes = async () => (await world.finish(describeMirror(fresh.cluster, 'old'))).notes;
+  expect(await notes()).toEqual([]);
+  await world.finish(ensureTopic(fresh.cluster, { name: 'pay' }));
+  await world.finish(
+    writeGroupOffsets(fresh.cluster, [
+      { group: 'jobs', topic: 'pay', partition: 0, offset: 0, metadata: '', isShareGroup: true },
+    ]),
+  );
+  await world.run(8000);
+  expect(await notes()).toContainEqual(
+    expect.stringMatching(/source supplies the retry or dead-letter topic .* jobs$/),
+  );
+});
+
+it.each([
+  ["a local user's name", (_: number, world: Sites) => world.network.host(CLIENT).address],
+  ['a new name for each', (id: number) => `User:${id}`],
+])('copied delayed messages with %s as their owner leave room for local users', async (_, ownerOf) => {
+  const world = new Sites(1);
+  const site = await world.open({ 'samsa.scheduler.max.messages': '400' });
+  const topic = { name: 'copy', partitions: 1, configs: new Map(), mirror: 'old', source: 'x' };
+  await world.finish(createMirrorTopic(site.cluster, topic));
+  const { topicId } = await world.finish(site.cluster.retrying(() => site.cluster.topic('copy')));
+  const place = { topic: 'copy', partition: 0 };
+  const flood = async () => {
+    for (let id = 0; id < 400; id++) {
+      const value = {
+        topicId,
+        partition: 0,
+        dueMs: 2 ** 42,
+        key: null,
+        value: null,
+        headers: [],
+        owner: ownerOf(id, world),
+      };
+      const batch = buildBatch([
+        { timestamp: 0, ...schedulerRecordSerde.encode({ kind: 'message', key: { id }, value }) },
+      ]);
+      await site.cluster.retrying(() => sendMirrorOperation(site.cluster, place, 'schedule', batch));
+    }
+  };
+  await expect(world.finish(flood())).rejects.toThrow('too many scheduled messages');
+  for (let job = 0; job < 10; job++) await world.finish(site.jobs.add('local', { delayMs: 60_000 }));
+});
+
+it('a restore and a promotion check first that the delayed messages fit', async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(), await world.open({ 'samsa.scheduler.max.messages': '100' })];
+  const jobs = (length: number) => Array.from({ length }, () => ({ value: '"a"', delayMs: 3_600_000 }));
+  await world.finish(old.jobs.send(jobs(61)));
+  await world.finish(new Producer(fresh.cluster).send('own', jobs(20)));
+  await world.backUp(old);
+  const lack = /room for 60 delayed messages, not for 61; raise samsa.scheduler.max.messages/;
+  for (const dryRun of [true, false]) await expect(world.restore(fresh, { dryRun })).rejects.toThrow(lack);
+  expect((await world.mirror(old, fresh)).warnings).toEqual([expect.stringMatching(lack)]);
+  promoteMirror(fresh.cluster, 'old').catch(() => {});
+  await world.run(20_000);
+  expect(await world.finish(describeMirror(fresh.cluster, 'old'))).toMatchObject({
+    state: 'promoting',
+    waitingFor: expect.stringMatching(lack),
+  });
+});
+
+it('a stalled promotion reports the delayed messages that the source has delivered and compacted away', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(old.jobs.add('soon', { delayMs: 30_000 }));
+  const later = () => world.finish(old.jobs.add('later', { delayMs: 3_600_000 }));
+  await later();
+  const changes = Object.entries({ 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0' }).map(([name, value]) => ({
+    name,
+    value,
+    configOperation: AlterConfigOp.SET,
+  }));
+  await world.finish(
+    alterConfigs(old.cluster, { type: ConfigResourceType.TOPIC, name: '__scheduled_messages' }, changes),
+  );
+  await world.mirror(old, fresh);
+  let isStalled = true;
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(function (this: Cluster, ...args) {
+    const isCopying =
+      (args[2] as unknown) === FETCH && args[1][0]?.topic === '__scheduled_messages' && Object(args[3]).maxBytes > 1;
+    return isStalled && isCopying ? Promise.reject(new Error('unreachable')) : toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const promotion = promoteMirror(fresh.cluster, 'old', { idleMs: 2000 });
+  await world.run(35_000);
+  await later();
+  await world.run(40_000);
+  isStalled = false;
+  const { copied, notCopied } = await world.finish(promotion);
+  expect(copied!.delayedMessages).toBe(1);
+  expect(notCopied.slice(0, 2)).toEqual([
+    expect.stringContaining('up to 1 delayed message,'),
+    expect.stringContaining('which are left behind: jobs-0 from offset 0'),
+  ]);
+});
+
 it("a source cannot add ACLs to a topic or group that has become the destination's own", async () => {
   const { world, old, fresh } = await start(AUTHORIZER);
   const rule = { host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW };
@@ -54,7 +182,9 @@ it("a source cannot add ACLs to a topic or group that has become the destination
   await world.finish(commitOffsets(fresh.cluster, 'hr', [{ topic: 'pay', partition: 0, offset: 0 }]));
   await world.finish(addAcls(old.cluster, acls('User:mallory')));
   await world.mirror(old, fresh, { topics: ['orders'] });
-  await world.promote(fresh);
+  const { notCopied } = await world.promote(fresh);
+  for (const name of ['pay', 'hr'])
+    expect(notCopied).toContainEqual(expect.stringMatching(`review the ACLs of ${name}$`));
   const principals = (await world.finish(readAcls(fresh.cluster)))!.map(({ principal }) => principal);
   expect(principals).toEqual(['User:alice', 'User:alice']);
 });

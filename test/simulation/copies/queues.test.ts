@@ -113,6 +113,21 @@ describe.each(['restore', 'mirror'] as const)('after a %s', (how) => {
   });
 });
 
+it('after a weekend with the broker stopped, overdue jobs run at once, and later ones wait', async () => {
+  const { world, old, add } = await start();
+  await add(old, 'overdue', 24 * HOUR_MS);
+  await add(old, 'later', 96 * HOUR_MS);
+  // The broker saves the time after a minute.
+  await world.run(61_000);
+  world.kill(old);
+  world.machines[old.id - 1]!.clockSkewMs = 64 * HOUR_MS;
+  await world.revive(old);
+  await add(old, 'new', 1000);
+  await world.run(3000);
+  expect(await world.metric('samsa_clock_jump_seconds')).toBeGreaterThan(63 * 3600);
+  expect(await world.work(old)).toEqual(['new', 'overdue']);
+});
+
 it('the ID of a delayed message does not reveal the next one', async () => {
   const { old, add } = await start();
   const numbers = [];
