@@ -12,6 +12,8 @@ import { route } from './test-broker.ts';
 const PROCESSING_MS = 50;
 /** How long a request stays in flight after SIGTERM. An application that does not wait for it exits sooner. */
 const IN_FLIGHT_MS = 2000;
+/** How much longer it stays in flight if the application commits meanwhile. Exiting takes time on a busy machine. */
+const EXITING_MS = 6000;
 /** How long a member needs to notice a rebalance. The default heartbeat interval is 3 s. */
 const NOTICE_MS = 4000;
 /** The longest that output is held. Clients time out their requests after 30 s by default. */
@@ -145,8 +147,11 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 
   terminate: atMoment(HOLD_ALL, async (run, trap) => {
     await run.act('SIGTERM');
+    const { offsets } = run.history;
+    const before = new Map(offsets);
     run.app.signal('SIGTERM');
     await run.until(IN_FLIGHT_MS);
+    if ([...offsets].some(([key, offset]) => before.get(key) !== offset)) await run.until(EXITING_MS);
     // Output that is still in flight when its producer exits may never arrive.
     if (run.app.exit === undefined) await trap.remove();
     await run.app.kill(GRACE_MS);
