@@ -277,7 +277,8 @@ export abstract class EmbeddedClient {
   /**
    * Waits until a group has committed the end offset of every partition that it consumes, and resolves to the offsets.
    * On timeout, rejects with an error that describes what is still unread. By default, librdkafka commits a record
-   * while its handler is still running; set `enable.auto.offset.store=false` to make this wait cover the handler.
+   * while its handler is still running; set `enable.auto.offset.store=false` to make this wait cover the handler. To
+   * check that a record had no effect, send a second record to the same partition, and wait for its effect instead.
    */
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     return this.waitFor(async () => {

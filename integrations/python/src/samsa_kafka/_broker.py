@@ -299,7 +299,8 @@ class Broker:
     def wait_for_group(self, group: str, *, timeout: Duration | None = None) -> Offsets:
         """Waits until a consumer group has committed everything, and returns its offsets.
 
-        With auto-commit, confluent-kafka and aiokafka may commit a record while its handler is still running.
+        With auto-commit, confluent-kafka and aiokafka may commit a record while its handler is still running. To check
+        that a record had no effect, produce a second record to the same partition, and wait for its effect instead.
         """
         __tracebackhide__ = True
         return _offsets(self._wait("groups", group, timeout=timeout))

@@ -217,7 +217,8 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /**
    * Waits until a group has committed everything, and returns its offsets. An application that hands records to other
-   * threads may commit them before they are processed.
+   * threads, or uses librdkafka, may commit them before they are processed. To check that a record had no effect, send
+   * a second record to the same partition, and wait for its effect instead.
    */
   public List<Offset> waitForConsumerGroup(String group) {
     return process.await("/groups/" + encode(group) + "/wait", waitTimeout).list("offsets", Offset::of);
