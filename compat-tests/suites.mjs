@@ -75,6 +75,11 @@ export const suites = {
     tier: 'nightly',
     programs: ['chaos/apache-kafka.mjs'],
   },
+  reset: {
+    does: "Java's consumers, Kafka Streams and a queue worker stay connected while a test broker or cluster is reset",
+    tier: 'nightly',
+    programs: ['reset/reset.mjs'],
+  },
   embedded: {
     does: 'the published package, installed in a separate project',
     tier: 'gate',

@@ -207,6 +207,12 @@ export function chaosStreamsClassPath() {
   return compiledJava('java-chaos-streams', [folder('chaos', 'Sales.java')], { libsOf });
 }
 
+/** The class path of the Kafka Streams jars and of the applications that stay connected during resets. */
+export function resetClassPath() {
+  const libsOf = folder('transactions', 'streams.pom.xml');
+  return compiledJava('java-reset', [folder('reset', 'Applications.java')], { libsOf });
+}
+
 /** The class path of the Kafka Streams jars and of the test application. */
 export function streamsClassPath() {
   const sources = ['WordCount.java', 'Words.java'].map((file) => folder('transactions', file));

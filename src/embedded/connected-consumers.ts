@@ -5,6 +5,7 @@
 
 import type { PartitionSummary } from '../../protocol/diagnostics.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
+import { RETRY_TOPIC_PREFIX } from '../../protocol/scheduling.ts';
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { METADATA } from '../../protocol/schema/03-metadata.ts';
 import { OFFSET_FETCH } from '../../protocol/schema/09-offset-fetch.ts';
@@ -13,10 +14,14 @@ import { HEARTBEAT } from '../../protocol/schema/12-heartbeat.ts';
 import { LEAVE_GROUP } from '../../protocol/schema/13-leave-group.ts';
 import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
+import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
+import { alterShareOffsets } from '../client/share/share-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -30,8 +35,9 @@ const REACTION_TIMEOUT_MS = 2_000;
 /** A connection that has not fetched for this long is not consuming. Embedded brokers hold a fetch for 50 ms. */
 const FETCH_TIMEOUT_MS = 1_000;
 const KAFKAJS_FETCH_VERSION = 11;
-const GROUP_APIS = [OFFSET_FETCH, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP, CONSUMER_GROUP_HEARTBEAT];
-const CONSUMER_API_KEYS = new Set([FETCH, ...GROUP_APIS].map(([request]) => request.apiKey));
+const CLASSIC_APIS = [JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP];
+const MEMBER_APIS = [...CLASSIC_APIS, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT];
+const CONSUMER_API_KEYS = new Set([FETCH, SHARE_FETCH, OFFSET_FETCH, ...MEMBER_APIS].map(([{ apiKey }]) => apiKey));
 
 /** All times are on the monotonic clock. */
 interface Connection {
@@ -47,11 +53,14 @@ interface Connection {
 interface Members {
   readonly clientId: string;
   readonly groupId: string;
-  /** The topics whose committed offsets the members have fetched, which they do for each assignment. */
+  isShareGroup: boolean;
+  /** A share group's subscription. Other members fetch the committed offsets of these topics for each assignment. */
   readonly topics: Set<string>;
+  /** The share group members whose last fetch preceded the reset, so they may still be processing its records. */
+  readonly processing: Set<string>;
   /** When each member's next request is due. The key is empty for a member that has no ID yet. */
   readonly dueAtMs: Map<string, number>;
-  /** How many members the current reset has removed, and how many have asked to join since. */
+  /** How many members the current reset has removed, and how many are now waiting for it to end. */
   evicted: number;
   joining: number;
   evictedAtMs: number;
@@ -150,8 +159,17 @@ export class ConnectedConsumers {
     } else if (observed.is(OFFSET_FETCH)) {
       const { groupId, topics } = observed.summary();
       for (const topic of topics) this.#groups.get(groupKey(context.clientId, groupId ?? ''))?.topics.add(topic);
-    } else return this.#onMemberRequest(context.clientId, memberRequestOf(observed));
+    } else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
+    else return this.#onMemberRequest(context.clientId, memberRequestOf(observed));
     return undefined;
+  }
+
+  /** A share consumer fetches only after processing its previous records. During a reset, it gets no more. */
+  #onShareFetch(clientId: string, request: { groupId: string | null; memberId: string | null }) {
+    const members = this.#groups.get(groupKey(clientId, request.groupId ?? ''));
+    if (this.#reset === undefined) members?.processing.add(request.memberId ?? '');
+    else members?.processing.delete(request.memberId ?? '');
+    return this.#reset?.done.raised;
   }
 
   #onFetch(connection: Connection, partitions: readonly PartitionSummary[]): void {
@@ -172,26 +190,33 @@ export class ConnectedConsumers {
   }
 
   #onMemberRequest(clientId: string, request: MemberRequest): Promise<void> | undefined {
-    const { groupId, memberIds, step, timeoutMs } = request;
+    const { groupId, memberIds, step, timeoutMs, shareTopics } = request;
     const members = this.#membersOf(clientId, groupId);
+    members.isShareGroup = shareTopics !== undefined;
+    // A queue's worker recreates its retry topic itself, with special configs.
+    for (const topic of shareTopics ?? []) if (!topic.startsWith(RETRY_TOPIC_PREFIX)) members.topics.add(topic);
     const reset = this.#reset;
     const wasKnown = ['', ...memberIds].filter((id) => members.dueAtMs.delete(id)).length > 0;
-    if (step === 'leave') return undefined;
+    if (step === 'leave') return void members.processing.delete(memberIds[0]!);
     const track = (): void => void members.dueAtMs.set(memberIds[0]!, this.#clock.monotonic() + timeoutMs);
     if (reset === undefined) return void track();
     if (wasKnown) {
       members.evicted++;
       members.evictedAtMs = this.#clock.monotonic();
     }
-    if (step === 'stay') throw new KafkaError('UNKNOWN_MEMBER_ID', 'the broker is being reset');
+    const evict = (): void => {
+      if (step === 'stay') throw new KafkaError('UNKNOWN_MEMBER_ID', 'the broker is being reset');
+    };
+    // A share consumer has no position to drop. Evict it afterwards, so that it still fetches when its handler ends.
+    if (!members.isShareGroup) evict();
     members.joining++;
-    return reset.done.raised.then(track);
+    return reset.done.raised.then(track).then(evict);
   }
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
-    const ofGroups = this.#connectedGroups().flatMap(({ dueAtMs, evicted, joining, evictedAtMs }) => [
+    const ofGroups = this.#connectedGroups().flatMap(({ dueAtMs, evicted, joining, processing, evictedAtMs }) => [
       ...dueAtMs.values(),
-      joining < evicted ? evictedAtMs + REACTION_TIMEOUT_MS : 0,
+      joining < evicted || processing.size > 0 ? evictedAtMs + REACTION_TIMEOUT_MS : 0,
     ]);
     // Wait for another fetch, because the broker may not have noticed yet that a consumer has just closed.
     const ofOthers = this.#standaloneConnections().map(({ fetchedAtMs }) =>
@@ -235,7 +260,17 @@ export class ConnectedConsumers {
     const key = groupKey(clientId, groupId);
     let members = this.#groups.get(key);
     if (members === undefined) {
-      members = { clientId, groupId, topics: new Set(), dueAtMs: new Map(), evicted: 0, joining: 0, evictedAtMs: 0 };
+      members = {
+        clientId,
+        groupId,
+        isShareGroup: false,
+        topics: new Set(),
+        processing: new Set(),
+        dueAtMs: new Map(),
+        evicted: 0,
+        joining: 0,
+        evictedAtMs: 0,
+      };
       this.#groups.set(key, members);
     }
     return members;
@@ -261,6 +296,7 @@ export class ConnectedConsumers {
     for (const [key, members] of this.#groups) {
       if (members.joining === 0) this.#groups.delete(key);
       members.dueAtMs.clear();
+      members.processing.clear();
       members.evicted = 0;
       members.joining = 0;
     }
@@ -293,12 +329,13 @@ async function wipeAndRecreate(
   reset.recreated.raise();
 }
 
-async function commitStart(link: EmbeddedLink, { groupId, topics }: Members): Promise<void> {
+async function commitStart(link: EmbeddedLink, { groupId, isShareGroup, topics }: Members): Promise<void> {
   const offsets = (await existingTopics(link, [...topics])).flatMap(({ name: topic, numPartitions }) =>
     Array.from({ length: numPartitions }, (_, partition) => ({ topic, partition, offset: 0 })),
   );
+  if (offsets.length === 0) return;
   try {
-    await commitOffsets(link.cluster, groupId, offsets);
+    await (isShareGroup ? alterShareOffsets : commitOffsets)(link.cluster, groupId, offsets);
   } catch (failure) {
     // If ACLs deny the built-in client, the consumer's `auto.offset.reset` applies.
     if (!(failure instanceof KafkaError && failure.error.endsWith('_AUTHORIZATION_FAILED'))) throw failure;
@@ -320,6 +357,8 @@ interface MemberRequest {
   readonly step: 'join' | 'stay' | 'leave';
   /** How soon the member's next request is due. */
   readonly timeoutMs: number;
+  /** Defined only for a share group: the subscription, or nothing if it is unchanged. */
+  readonly shareTopics?: readonly string[];
 }
 
 function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
@@ -330,9 +369,17 @@ function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
     const { request } = observed;
     return { ...common, step: 'leave', memberIds: [request, ...request.members].map((each) => each.memberId) };
   }
-  // With KIP-848, epoch 0 joins the group, and a negative epoch leaves it.
-  const epoch = observed.is(CONSUMER_GROUP_HEARTBEAT) ? observed.request.memberEpoch : 1;
-  return { ...common, step: epoch > 0 ? 'stay' : epoch === 0 ? 'join' : 'leave' };
+  if (observed.is(SHARE_GROUP_HEARTBEAT)) {
+    const { memberEpoch, subscribedTopicNames } = observed.request;
+    return { ...common, step: stepOf(memberEpoch), shareTopics: subscribedTopicNames ?? [] };
+  }
+  const hasEpoch = observed.is(CONSUMER_GROUP_HEARTBEAT) || observed.is(STREAMS_GROUP_HEARTBEAT);
+  return { ...common, step: hasEpoch ? stepOf(observed.request.memberEpoch) : 'stay' };
+}
+
+/** In consumer, streams and share groups, epoch 0 joins the group, and a negative epoch leaves it. */
+function stepOf(memberEpoch: number): MemberRequest['step'] {
+  return memberEpoch > 0 ? 'stay' : memberEpoch === 0 ? 'join' : 'leave';
 }
 
 function isReplication(observed: Intercepted['observed']): boolean {

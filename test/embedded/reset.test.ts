@@ -4,6 +4,9 @@ import {
   getTelemetrySubscriptionsRequest,
   getTelemetrySubscriptionsResponse,
 } from '../../protocol/schema/71-get-telemetry-subscriptions.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
+import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../protocol/schema/90-describe-share-group-offsets.ts';
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker, startCluster } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -224,6 +227,30 @@ describe('reset with connected consumers', () => {
     await expect.poll(partitionError).toBe(6);
     expect(await partitionError()).toBe(0);
     await Promise.all([client.close(), reset]);
+  });
+
+  test('keeps the data until a share consumer fetches again, and then starts its group at offset 0', async () => {
+    const broker = await started();
+    await broker.produce('orders', { value: 'tea' });
+    await broker.committedOffsets(groupId);
+    const [coordinator, leader] = [await connected(broker), await connected(broker)];
+    const identity = { groupId, memberId: 'a-member' };
+    const heartbeat = (memberEpoch: number) =>
+      coordinator.request(SHARE_GROUP_HEARTBEAT, 1, { ...identity, memberEpoch, subscribedTopicNames: ['orders'] });
+    const fetch = (shareSessionEpoch: number) => leader.request(SHARE_FETCH, 1, { ...identity, shareSessionEpoch });
+    const { memberEpoch } = await heartbeat(0);
+    await fetch(0);
+
+    const reset = broker.reset();
+    const evicted = heartbeat(memberEpoch);
+    expect(text(await broker.records('orders'))).toEqual(['tea']);
+    await Promise.all([fetch(1), reset]);
+
+    expect((await evicted).errorCode).toBe(UNKNOWN_MEMBER_ID);
+    const { groups } = await coordinator.request(DESCRIBE_SHARE_GROUP_OFFSETS, 0, {
+      groups: [{ groupId, topics: null }],
+    });
+    expect(groups[0]!.topics).toMatchObject([{ topicName: 'orders', partitions: [{ startOffset: 0 }] }]);
   });
 
   test('leaves nothing behind for a member that disconnects instead of rejoining', async () => {

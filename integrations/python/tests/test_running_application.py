@@ -15,7 +15,7 @@ from samsa_kafka import start_broker, start_cluster
 # A reset waits for the next heartbeat. This interval is short, but long enough for a test to finish in between.
 HEARTBEAT_MS = 1500
 TIMEOUT_S = 60
-CONFIGS = {"group.consumer.heartbeat.interval.ms": 1000, "group.consumer.min.heartbeat.interval.ms": 1000}
+CONFIGS = {f"group.{kind}.heartbeat.interval.ms": 1000 for kind in ("consumer", "consumer.min", "share", "share.min")}
 
 
 def confluent(servers, reset, handle, stop, configs=None, partition=None):
@@ -44,6 +44,14 @@ def confluent_kip_848(*arguments):
 
 def confluent_assigned(*arguments):
     confluent(*arguments, partition=0)
+
+
+def confluent_share(servers, _reset, handle, stop):
+    with confluent_kafka.ShareConsumer({"bootstrap.servers": servers, "group.id": "billing"}) as consumer:
+        consumer.subscribe(["orders"])
+        while not stop.is_set():
+            for message in consumer.poll(0.1):
+                handle(str(message.error()).encode() if message.error() else message.value())
 
 
 def options(servers, reset):
@@ -124,6 +132,23 @@ def test_a_connected_consumer_receives_each_record_once_and_in_order(broker, app
             broker.assert_no_findings()
 
 
+def test_a_connected_share_consumer_receives_each_record_once(broker):
+    broker.reset()
+    broker.produce("orders", "first")
+    received = []
+    with running(confluent_share, broker, None, received.append):
+        wait_until(lambda: broker.trace(api="ShareFetch"))
+        for test, count in enumerate([3, 2, 0, 2]):
+            broker.reset()
+            received.clear()
+            orders = [f"order {number} of test {test}".encode() for number in range(count)]
+            if orders:
+                broker.produce_many("orders", orders)
+                wait_until(lambda last=orders[-1]: last in received)
+            assert received == orders
+            broker.assert_no_findings()
+
+
 @pytest.mark.parametrize("application", [confluent, kafka_python, aio])
 def test_a_connected_consumer_outlives_a_test_that_killed_its_brokers(samsa_cluster, application):
     cluster = samsa_cluster
@@ -174,3 +199,23 @@ def test_wait_for_group_covers_the_handler_only_if_offsets_are_stored_after_it(s
         consumer.store_offsets(message)
     assert samsa.wait_for_group("billing") == {("orders", 0): 1}
     consumer.close()
+
+
+def test_a_second_record_shows_that_the_first_was_handled_although_it_was_committed_early(samsa):
+    handled = []
+    may_finish = threading.Event()
+
+    def handle(value):
+        may_finish.wait()
+        handled.append(value)
+
+    samsa.produce("orders", "free")
+    with running(confluent, samsa, "earliest", handle):
+        try:
+            samsa.wait_for_group("billing")
+            assert handled == []
+            samsa.produce("orders", "marker")
+        finally:
+            may_finish.set()
+        wait_until(lambda: b"marker" in handled)
+        assert handled == [b"free", b"marker"]
