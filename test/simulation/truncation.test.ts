@@ -6,7 +6,7 @@ import { ObservedCluster } from './observed-cluster.ts';
 
 const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
 const SEGMENT = '/data/orders-0/00000000000000000001.log';
-const FINDING = 'broker 2 truncated records that may have been acknowledged from 1 partition: orders-0';
+const FINDING = 'broker 2 may have lost acknowledged records of 1 partition: orders-0';
 
 /** Returns the record values in the given file on broker 2, or null if the file does not exist. */
 function saved(world: ObservedCluster, path: string): string[] | null {

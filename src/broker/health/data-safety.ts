@@ -1,9 +1,11 @@
 /** Reports incidents in which this broker lost, or nearly lost, acknowledged records (ADR 0085). */
+import { basename } from 'node:path';
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
+import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
 import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
@@ -17,21 +19,41 @@ interface DataSafetySources {
  */
 const MAX_NAMED = 10;
 
+/** What to do about each kind of file that shows a loss. */
+const ADVICE: Readonly<Record<string, (example: string) => string>> = {
+  '.log.damaged': (example) =>
+    'A disk has damaged a log. Start the brokers of the other replicas, from which the records are copied. If there is no ' +
+    'other copy, consumers and followers fail at the lost offsets until you accept the loss by deleting the .log.damaged ' +
+    `files, such as ${example}.`,
+  '.log.lost': (example) =>
+    `Records that are no longer in their log are saved in .log.lost files. Read them with samsa dump-log --print-data-log ${example}, ` +
+    'produce the ones you need again, and then delete the files.',
+  [DAMAGED_JOURNAL_FILE]: (example) =>
+    'The journal was corrupt after a crash. Check the disk. If the machine lost power, produce the latest records of ' +
+    `unreplicated partitions again. Then delete ${example}.`,
+};
+
 /** Returns the logs that have `.lost` files, which hold truncated records that may have been acknowledged. */
 export function logsWithLostRecords({ logs }: { readonly logs: Pick<LogManager, 'all'> }): Log[] {
   return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
 }
 
-function logsWithHoles({ logs }: DataSafetySources): Log[] {
-  return [...logs.all()].filter(({ damagedFrom }) => damagedFrom !== undefined);
+/** Everything on this broker that shows a loss of records. The loss is reported until the operator deletes the files. */
+function lossOf({ logs }: DataSafetySources): { readonly affected: Log[]; readonly files: string[] } {
+  const affected: Log[] = [];
+  const files: string[] = [];
+  for (const log of logs.all()) {
+    if (log.holes.isEmpty && log.discarded.isEmpty) continue;
+    const holes = log.holes.from(log.logStartOffset).map(({ file }) => `${log.directory}/${file}`);
+    const own = [...holes, ...log.discarded.lostFiles];
+    if (own.length > 0) affected.push(log);
+    files.push(...own);
+  }
+  return { affected, files: [...files, ...logs.replayLeftovers()] };
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  const findings = [
-    ...holeFindings(nodeId, logsWithHoles(sources)),
-    ...lostRecordFindings(nodeId, logsWithLostRecords(sources)),
-    ...replayFindings(nodeId, sources),
-  ];
+  const findings = lossFindings(nodeId, sources);
   const { jump, deliveryLagMs } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
@@ -46,26 +68,11 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
  */
 export function dataSafetyProblems(sources: DataSafetySources): string[] {
   const problems: string[] = [];
-  const damaged = logsWithHoles(sources).length;
-  if (damaged > 0) {
-    problems.push(`records of ${count(damaged, 'partition')} were lost to disk damage; run samsa cluster for details`);
-  }
-  const { length } = logsWithLostRecords(sources);
-  if (length > 0) {
+  const { files } = lossOf(sources);
+  if (files.length > 0) {
+    const kinds = kindsOf(files).map(({ name }) => name);
     problems.push(
-      `records that may have been acknowledged were truncated from ${count(length, 'partition')} and saved to ` +
-        '.log.lost files; run samsa cluster for details',
-    );
-  }
-  const { damagedJournals, lostFiles } = sources.logs.replayLeftovers();
-  if (damagedJournals.length > 0) {
-    problems.push(
-      'a journal was corrupt after a crash, so acknowledged records may be missing; run samsa cluster for details',
-    );
-  }
-  if (lostFiles.length > 0) {
-    problems.push(
-      `records of missing partitions were saved to ${count(lostFiles.length, '.log.lost file')} after a crash; run samsa cluster for details`,
+      `acknowledged records may be lost, as ${kinds.join(' and ')} files show; run samsa cluster for details`,
     );
   }
   const { jump, deliveryLagMs } = sources.expiryClock;
@@ -77,61 +84,22 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
   return problems;
 }
 
-function replayFindings(nodeId: number, { logs }: DataSafetySources): Finding[] {
-  const { damagedJournals, lostFiles } = logs.replayLeftovers();
-  const findings: Finding[] = [];
-  if (damagedJournals.length > 0) {
-    findings.push({
-      status: 'problem',
-      text: `the journal of broker ${nodeId} was corrupt after a crash, so acknowledged records may be missing`,
-      advice:
-        'Its intact records were restored, or saved in .log.lost files. Check the disk. If the machine lost power, produce ' +
-        `the latest records of unreplicated partitions again. Then delete ${damagedJournals[0]}.`,
-    });
-  }
-  if (lostFiles.length > 0) {
-    findings.push({
-      status: 'problem',
-      text: `broker ${nodeId} could not restore acknowledged records after a crash, because their partitions were missing`,
-      advice:
-        `They are saved in ${count(lostFiles.length, '.log.lost file')} on that broker. Read them with samsa dump-log ` +
-        `--print-data-log ${lostFiles[0]}, produce the ones you need again, and then delete the files.`,
-    });
-  }
-  return findings;
+function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
+  const { affected, files } = lossOf(sources);
+  if (files.length === 0) return [];
+  const { names, topics } = namesOf(affected);
+  const where = affected.length === 0 ? '' : ` of ${count(affected.length, 'partition')}: ${names}`;
+  const advice = kindsOf(files).map(({ name, example }) => ADVICE[name]!(example));
+  const text = `broker ${nodeId} may have lost acknowledged records${where}`;
+  return [{ status: 'problem', text, advice: advice.join(' '), topics }];
 }
 
-function lostRecordFindings(nodeId: number, logs: readonly Log[]): Finding[] {
-  const [example] = logs[0]?.discarded.lostFiles ?? [];
-  if (example === undefined) return [];
-  const { names, topics } = namesOf(logs);
-  return [
-    {
-      status: 'problem',
-      text: `broker ${nodeId} truncated records that may have been acknowledged from ${count(logs.length, 'partition')}: ${names}`,
-      advice:
-        `They are saved in .log.lost files on that broker. Read them with samsa dump-log --print-data-log ${example}, ` +
-        'produce the ones you need again, and then delete the files.',
-      topics,
-    },
-  ];
-}
-
-function holeFindings(nodeId: number, logs: readonly Log[]): Finding[] {
-  const [log] = logs;
-  if (log === undefined) return [];
-  const { names, topics } = namesOf(logs);
-  const example = `${log.directory}/${log.holes.from(log.localStartOffset)[0]!.file}`;
-  return [
-    {
-      status: 'problem',
-      text: `broker ${nodeId} lost records of ${count(logs.length, 'partition')} to disk damage: ${names}`,
-      advice:
-        'Start the brokers of the other replicas, from which the records are copied. If there is no other copy, consumers ' +
-        `fail at the lost offsets until you accept the loss by deleting the .log.damaged files, such as ${example}.`,
-      topics,
-    },
-  ];
+/** The kinds in `ADVICE` that occur among the files, each with one of its files. */
+function kindsOf(files: readonly string[]): { readonly name: string; readonly example: string }[] {
+  return Object.keys(ADVICE).flatMap((name) => {
+    const example = files.find((path) => basename(path).includes(name));
+    return example === undefined ? [] : [{ name, example }];
+  });
 }
 
 function namesOf(logs: readonly Log[]): { readonly names: string; readonly topics: string[] } {

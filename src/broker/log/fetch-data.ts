@@ -27,6 +27,8 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
+  /** Whether a `logEnd` read fails at a hole, as all others do. */
+  readonly stopsAtHoles?: boolean;
   /**
    * The client to which the read is attributed if the records must be fetched from remote storage. The read counts
    * against that client's share of resources.

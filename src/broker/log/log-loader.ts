@@ -24,6 +24,7 @@ import {
   keepBytes,
   recordHole,
   takeOut,
+  wasWritten,
 } from './recovery/damage.ts';
 import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
 import { Holes } from './recovery/holes.ts';
@@ -76,7 +77,6 @@ class LogLoader {
   readonly #recoveryPoint: number;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
-  readonly #discardedFiles: string[] = [];
   readonly #segments = new OrderedMap<number, Segment>(ascending);
   readonly #snapshots = new Set<number>();
   readonly #producers: ProducerState;
@@ -181,7 +181,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       areEpochsDirty,
       hasLostRecords: this.#hasLostRecords,
-      discardedFiles: this.#discardedFiles,
+      discardedFiles: names.filter((name) => /\.log\.(lost|truncated)/.test(name) && isLogFile(name)),
       holes: await Holes.load(this.#storage, names, this.#segments),
       manifest: this.#manifest,
       mayHaveGaps: this.#mayHaveGaps,
@@ -207,7 +207,6 @@ class LogLoader {
     for (const name of names) {
       // Track which files exist, because trying to open a missing file costs 30 µs.
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
-      if (/\.log\.(lost|truncated)/.test(name) && isLogFile(name)) this.#discardedFiles.push(name);
       const snapshot = offsetOfFile(name, '.snapshot');
       if (snapshot !== undefined) this.#snapshots.add(snapshot);
       const transactions = offsetOfFile(name, '.txnindex');
@@ -454,13 +453,18 @@ class LogLoader {
     return this.#manifest?.facts?.mayHaveGaps === true || wasCompacted === true || config.cleanupPolicy.has('compact');
   }
 
+  #isFlushed(offset: number): boolean {
+    const { keptWrites, wasCleanlyClosed } = this.#options;
+    return keptWrites === true || wasCleanlyClosed === true || offset < this.#recoveryPoint;
+  }
+
   /**
    * Looks a fault up in the recovery table. Throws CORRUPT_MESSAGE if the log must not be loaded.
    * @param lastOffset the last offset that the fault affects, if it is known
    */
   #decide(fault: LogFault, offset: number, where: string, lastOffset = offset): Exclude<Remedy, 'refuse'> {
-    const { keptWrites, wasCleanlyClosed, committedOffset = -1, refusesDamage = false } = this.#options;
-    const isFlushed = keptWrites === true || wasCleanlyClosed === true || lastOffset < this.#recoveryPoint;
+    const { committedOffset = -1, refusesDamage = false } = this.#options;
+    const isFlushed = this.#isFlushed(lastOffset);
     const isCommitted = offset <= committedOffset;
     const remedy = remedyFor(fault, { isFlushed, isCommitted, refusesHoles: refusesDamage });
     if (remedy !== 'refuse') return remedy;
@@ -535,12 +539,16 @@ class LogLoader {
 
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
-    const parts = await findDamage(segment, at, limit);
+    const found = await findDamage(segment, at, limit);
+    const isChanged = found.length > 0 && (await wasWritten(segment, found[0]!));
+    // A later range may still be a lost write, so it gets its own decision, unless everything is known to be flushed.
+    const parts = isChanged && !this.#isFlushed(found.at(-1)!.offset) ? found.slice(0, 1) : found;
     const path = segment.path('.log');
     const end = segment.sizeInBytes;
     const tailFault = async (): Promise<LogFault> =>
       (await isTornEnd(segment, at.position)) ? 'torn tail' : 'invalid tail';
-    const fault = parts.length > 0 ? 'invalid batch' : await tailFault();
+    const batchFault = isChanged ? 'changed batch' : 'invalid batch';
+    const fault = parts.length > 0 ? batchFault : await tailFault();
     const remedy = this.#decide(fault, at.offset, `byte ${at.position} of ${path}`);
     if (remedy === 'hole') {
       this.#hasLostRecords = true;
@@ -568,10 +576,10 @@ class LogLoader {
     return false;
   }
 
-  /** Saves part of a segment to a `.cut` file before truncation. Each run of valid batches gets its own file. */
+  /** Saves part of a segment to a `.truncated` file before truncation. Each run of valid batches gets its own file. */
   async #keep(segment: Segment, part: Pick<KeptBytes, 'position' | 'end' | 'offset'>): Promise<void> {
     if (part.position === part.end) return;
-    const kept = await keepBytes(segment, this.#storage, { ...part, suffix: '.cut' });
+    const kept = await keepBytes(segment, this.#storage, { ...part, suffix: '.truncated' });
     this.#logger.warn(
       { kept, offset: part.offset, bytes: part.end - part.position },
       `part of the log was truncated, because it follows corrupt or unwritten data; read it with: ` +
@@ -597,7 +605,7 @@ class LogLoader {
     });
   }
 
-  /** Removes the segments past the log end offset, saving their records to `.cut` files. */
+  /** Removes the segments past the log end offset, saving their records to `.truncated` files. */
   async #cutSegmentsFrom(offset: number): Promise<void> {
     // Assume that records were lost even if this looks like an interrupted write, which cannot be distinguished from an
     // acknowledged batch whose last bytes were lost.

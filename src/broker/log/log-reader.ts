@@ -8,7 +8,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
-import type { Hole } from './recovery/holes.ts';
+import { type Hole, lostIn } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
@@ -56,7 +56,7 @@ export class LogReader {
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
     if (from < this.#log.localStartOffset) return this.#requireRemote().read(from, limits);
-    const hole = this.#holeAhead(from, limits.isolation);
+    const hole = this.#holeAhead(from, limits);
     if (hole !== undefined && hole.from <= from) throw lostIn(name, hole);
     const bound = Math.min(this.#bound(limits.isolation), hole?.from ?? Number.POSITIVE_INFINITY);
     const segment = this.#log.segments.floor(from)?.[1];
@@ -76,10 +76,11 @@ export class LogReader {
   }
 
   /** A synchronous version of `read`. Returns `undefined` if the read would need file I/O or would be rejected. */
-  readNow(from: number, { maxBytes, minOneMessage, isolation }: ReadLimits): FetchData | undefined {
+  readNow(from: number, limits: ReadLimits): FetchData | undefined {
+    const { maxBytes, minOneMessage, isolation } = limits;
     const { isReadable, localStartOffset, logEndOffset } = this.#log;
     if (!isReadable || from < localStartOffset || from > logEndOffset) return undefined;
-    if (this.#holeAhead(from, isolation) !== undefined) return undefined;
+    if (this.#holeAhead(from, limits) !== undefined) return undefined;
     const bound = this.#bound(isolation);
     const abortedTransactions = isolation === 'lastStable' ? [] : null;
     if (from >= bound) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
@@ -90,9 +91,9 @@ export class LogReader {
     return { records, sizeInBytes, nextOffset, abortedTransactions };
   }
 
-  /** Consumers must not skip a hole unawares. Replicas and coordinators read past it. */
-  #holeAhead(from: number, isolation: Isolation): Hole | undefined {
-    return isolation === 'logEnd' ? undefined : this.#log.holes.ahead(from);
+  /** Consumers must not skip a hole unawares, and followers must not copy it. Coordinators read past it. */
+  #holeAhead(from: number, { isolation, stopsAtHoles = false }: ReadLimits): Hole | undefined {
+    return isolation === 'logEnd' && !stopsAtHoles ? undefined : this.#log.holes.ahead(from);
   }
 
   /** The exclusive upper bound: only batches that end below this offset are returned. */
@@ -272,11 +273,6 @@ export class LogReader {
     const leaderEpoch = partitionLeaderEpoch >= 0 ? partitionLeaderEpoch : (this.#log.epochs.epochFor(offset) ?? -1);
     return { offset, timestamp, leaderEpoch };
   }
-}
-
-function lostIn(name: string, { from, to }: Hole): KafkaError {
-  const lost = `offsets ${from} to ${to - 1} of ${name} were lost to disk damage`;
-  return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/troubleshooting.md`);
 }
 
 /**

@@ -53,6 +53,7 @@ export class LogState {
   #lastFlushMs: number;
   #mayHaveGaps: boolean;
   #life: Life = 'open';
+  #hasFailedAlone = false;
   readonly #options: LogOptions;
   readonly #background = new Set<Promise<void>>();
   readonly #removals = new Set<{ cancel(): void }>();
@@ -136,17 +137,15 @@ export class LogState {
   }
 
   get damagedFrom(): number | undefined {
-    return this.#firstLostFrom(this.localStartOffset);
-  }
-
-  get refetchFrom(): number | undefined {
-    return this.#firstLostFrom(this.#logStartOffset);
-  }
-
-  #firstLostFrom(start: number): number | undefined {
     if (this.holes.isEmpty) return undefined;
+    const start = this.#logStartOffset;
     const [first] = this.holes.from(start);
     return first === undefined ? undefined : Math.min(Math.max(first.from, start), this.#logEndOffset);
+  }
+
+  /** Whether the log has failed although its disk works. */
+  get hasFailedAlone(): boolean {
+    return this.#life === 'failed' && this.#hasFailedAlone;
   }
 
   get mayHaveGaps(): boolean {
@@ -592,7 +591,7 @@ export class LogState {
   async leaveJournal(): Promise<void> {
     const journaled = this.#journaled;
     if (journaled === undefined) return;
-    await this.flushTo(this.#logEndOffset);
+    await (this.hasFailedAlone ? journaled.flush() : this.flushTo(this.#logEndOffset));
     this.#journaled = undefined;
     await journaled.release();
   }
@@ -641,12 +640,13 @@ export class LogState {
 
   /** Called when another log on the same disk has failed. This log then rejects all operations. */
   takeOffline(): void {
+    this.#hasFailedAlone = false;
     if (this.#life === 'open') this.leave('failed');
   }
 
   /** Marks the log as deleted. New operations are rejected, but readers may continue. */
   markDeleted(): void {
-    this.#life = 'deleted';
+    if (this.#life === 'open') this.#life = 'deleted';
   }
 
   /** Closes the log immediately, without waiting for pending work. */
@@ -712,14 +712,15 @@ export class LogState {
         cause: error,
       },
     );
-    if (this.#life !== 'failed') {
+    if (this.#life !== 'failed' || (this.#hasFailedAlone && isFileSystemError(error))) {
       this.leave('failed');
+      this.#hasFailedAlone = !isFileSystemError(error);
       this.#options.logger.error(
         { log: this.name, err: error },
         `${failure.message}; the log rejects all reads and writes`,
       );
-      if (isFileSystemError(error)) this.#options.onStorageFailure?.(failure);
-      else this.#options.onOtherFailure?.();
+      if (this.#hasFailedAlone) this.#options.onOtherFailure?.();
+      else this.#options.onStorageFailure?.(failure);
     }
     return failure;
   }

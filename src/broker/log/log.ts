@@ -160,18 +160,13 @@ export class Log {
     return this.#state.truncations;
   }
 
-  get holes(): Pick<Holes, 'isEmpty' | 'from' | 'forgetAccepted'> {
+  get holes(): Pick<Holes, 'isEmpty' | 'from' | 'ahead' | 'forgetAccepted'> {
     return this.#state.holes;
   }
 
-  /** The first local offset that is in a hole; undefined if no records were lost to disk damage. */
+  /** The first offset that is in a hole; undefined if no records were lost to disk damage. */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
-  }
-
-  /** Like `damagedFrom`, but includes the lost oldest segments of a tiered log, which remote storage may lack. */
-  get refetchFrom(): number | undefined {
-    return this.#state.refetchFrom;
   }
 
   /**
@@ -520,14 +515,17 @@ export class Log {
 
   /**
    * Prepares the log for deletion: rejects new work and renames the directory. Readers may continue until `abandon`.
+   * This also works for a log that has failed, unless its disk has.
    */
   moveAway(directory: string): Promise<void> {
-    return this.#alone('delete', async () => {
-      this.#state.markDeleted();
-      await this.#state.leaveJournal();
-      await this.#state.settle();
-      await renameDirectory(this.#state.storage, directory);
-    });
+    const state = this.#state;
+    const move = async (): Promise<void> => {
+      state.markDeleted();
+      await state.leaveJournal();
+      await state.settle();
+      await renameDirectory(state.storage, directory);
+    };
+    return this.#alone('delete', move, () => state.life === 'open' || state.hasFailedAlone);
   }
 
   /** Renames the log's directory. The log stays in use. */
@@ -573,7 +571,7 @@ export class Log {
   async closeMovedAway(): Promise<void> {
     try {
       await this.#state.settle();
-      await this.#state.sealActive(false);
+      if (!this.isOffline) await this.#state.sealActive(false);
     } finally {
       await this.abandon();
     }
@@ -584,10 +582,10 @@ export class Log {
     this.#state.takeOffline();
   }
 
-  async #alone<T>(what: string, run: () => Promise<T>): Promise<T> {
-    if (this.#state.life !== 'open') throw this.#state.refusal();
+  async #alone<T>(what: string, run: () => Promise<T>, mayRun = () => !this.isClosed): Promise<T> {
+    if (!mayRun()) throw this.#state.refusal();
     return this.#queue.alone(async () => {
-      if (this.#state.life !== 'open') throw this.#state.refusal();
+      if (!mayRun()) throw this.#state.refusal();
       try {
         return await run();
       } catch (error) {

@@ -171,6 +171,17 @@ export class TieredLog {
     });
   }
 
+  /** Forgets the holes below the local log start offset whose records are all in remote storage. */
+  async closeCopiedHoles(): Promise<void> {
+    const state = this.#state;
+    const copied = () =>
+      state.holes.from(state.logStartOffset).filter(({ from, to }) => {
+        const until = this.#remote?.copiedUntil(Math.max(from, state.logStartOffset)) ?? -1;
+        return from < to && to <= Math.min(until, state.localStartOffset);
+      });
+    if (copied().length > 0) await this.#alone('repair', () => state.holes.remove(copied()));
+  }
+
   /** Removes all local records. The log resumes after the records in remote storage. */
   startAt(start: LocalStart): Promise<void> {
     return this.#alone('truncate', () => this.#shortener.startAfterTier(start));

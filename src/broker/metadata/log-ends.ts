@@ -52,7 +52,7 @@ export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<
     const endOffset = log.plausibleEndOffset(leaderEpoch);
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
     const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
-    const isDamaged = log.refetchFrom !== undefined;
+    const isDamaged = log.damagedFrom !== undefined;
     ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged });
   }
   return ends;

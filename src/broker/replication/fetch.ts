@@ -423,7 +423,8 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { fetchMemory } = this.#ports;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
-    const data = partition.read(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, mayStayInFile });
+    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true };
+    const data = partition.read(wanted.fetchOffset, limits);
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.
     fetchMemory.take(client, maxBytes);

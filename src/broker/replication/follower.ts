@@ -56,11 +56,11 @@ export class Follower {
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
     await log.settled();
-    if (log.refetchFrom !== undefined && !mayBeElected) {
+    if (log.damagedFrom !== undefined && !mayBeElected) {
       // Truncating can lose records only if there has been an unclean election, because a cleanly elected leader has
       // all committed records.
-      const isLoss = this.#precedesUncleanElection(log.refetchFrom);
-      await log.truncateTo(log.refetchFrom, { reason: 'it is damaged at that offset and will be refetched', isLoss });
+      const isLoss = this.#precedesUncleanElection(log.damagedFrom);
+      await log.truncateTo(log.damagedFrom, { reason: 'it is damaged at that offset and will be refetched', isLoss });
     }
     if (log.latestEpoch() === undefined && log.logEndOffset > log.highWatermark) {
       await this.#truncate(log.highWatermark, 'it has no leader epochs to compare with the leader');

@@ -125,10 +125,6 @@ export class Partition {
     return this.#leader?.mayFailOverToKafka ?? false;
   }
 
-  get hasOtherReplicas(): boolean {
-    return this.#registration.replicas.length > 1;
-  }
-
   /**
    * Whether this replica is eligible to become the leader, meaning that as far as the controller knows, it has all
    * committed records.

@@ -387,7 +387,7 @@ describe('journal replay', () => {
       await machine.logs.close();
     }
     await machine.start();
-    expect(machine.findings).toContainEqual(expect.stringMatching(/journal .* was corrupt.*samsa-journal\.damaged/));
+    expect(machine.findings).toContainEqual(expect.stringMatching(/journal was corrupt.*samsa-journal\.damaged/));
     expect(machine.problems).toContainEqual(expect.stringContaining('journal'));
     for (const path of [kept, `${kept}-2`]) await machine.fs.remove(path);
     await machine.clock.advance(10_000);

@@ -337,7 +337,7 @@ describe('recovery', () => {
       if (kept.length > 0) await expect(reopen({ keptWrites: true, refusesDamage: true })).rejects.toThrow('damaged');
       expect((await reopen({ keptWrites: true })).logEndOffset).toBe(5);
       const names = (await fs.list(DIRECTORY)).map(({ name }) => name.replace(/^0+/, ''));
-      expect(names.filter((name) => /damaged|cut/.test(name))).toEqual(kept);
+      expect(names.filter((name) => /damaged|truncated/.test(name))).toEqual(kept);
     });
 
     it('removes the .damaged file once the log is truncated, so that the lost records can be refetched from the leader', async () => {
@@ -372,9 +372,11 @@ describe('recovery', () => {
     bytes.fill(0, size, size * 2);
     await fs.writeFile(LAST, bytes);
     expect((await reopen()).logEndOffset).toBe(1);
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000001.log.cut`)).toEqual(bytes.subarray(size, size * 2));
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.cut`)).toEqual(bytes.subarray(size * 2));
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000003.log.cut`)).toEqual(next);
+    expect(await fs.readFile(`${DIRECTORY}/00000000000000000001.log.truncated`)).toEqual(
+      bytes.subarray(size, size * 2),
+    );
+    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.truncated`)).toEqual(bytes.subarray(size * 2));
+    expect(await fs.readFile(`${DIRECTORY}/00000000000000000003.log.truncated`)).toEqual(next);
   });
 });
 

@@ -1,6 +1,7 @@
 /** Tests the manifest, holes and the other rules of `docs/storage.md` on a `LogManager`. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
@@ -140,6 +141,73 @@ it('an empty leftover directory on another disk does not prevent startup', async
   expect((await open()).get(ORDERS)!.logEndOffset).toBe(6);
 });
 
+it('a changed byte in an unflushed batch becomes a hole even after a reboot, but a lost write truncates the log', async () => {
+  const { fs, log, open } = await threeSegments();
+  log.updateConfig({ ...log.config, segmentBytes: SIZE * 10 });
+  for (const value of values('w', 3)) await append(log, batch([value]));
+  await log.abandon();
+  const bytes = await fs.readFile(segment(4));
+  bytes[2 * SIZE - 2]! ^= 1;
+  await fs.writeFile(segment(4), bytes.fill(0, 3 * SIZE, 4 * SIZE));
+  fs.remount();
+  const again = (await open()).get(ORDERS)!;
+  expect([again.damagedFrom, await offsetsOf(again)]).toEqual([5, [0, 1, 2, 3, 4, 6]]);
+});
+
+describe('a second copy of a log', () => {
+  const FUTURE = `/b/orders-0.${'0'.repeat(32)}-future`;
+
+  async function withCopy(directory: string, assigned: string) {
+    const directoryIds = new Map(['/a', '/b'].map((path) => [path, path]));
+    const { fs, logs, open } = await threeSegments({ directoryIds, assignedDirectory: () => assigned });
+    await logs.close();
+    await fs.makeDirectory(directory);
+    for (const { name } of await fs.list('/a/orders-0')) {
+      await fs.writeFile(`${directory}/${name}`, await fs.readFile(`/a/orders-0/${name}`));
+    }
+    return { fs, open };
+  }
+
+  it('is kept if the assigned one cannot be flushed', async () => {
+    const { fs, open } = await withCopy('/b/orders-0', '/b');
+    fs.onOperation = (operation, path) => {
+      if (operation !== 'syncDirectory' || path !== '/b/orders-0') return;
+      throw new KafkaError('KAFKA_STORAGE_ERROR', 'a failure that leaves the log online');
+    };
+    await open();
+    expect(await fs.exists(segment(0))).toBe(true);
+  });
+
+  it.each(['/b/orders-0', FUTURE])('is kept if the assigned one in %s has lost a segment', async (directory) => {
+    const { fs, open } = await withCopy(directory, '/b');
+    await fs.remove(segment(2).replace('/a/orders-0', directory));
+    const logs = await open();
+    expect(await offsetsOf(logs.get(ORDERS)!)).toEqual([0, 1, 2, 3, 4, 5]);
+    expect(logs.futures.get(ORDERS)?.log.logEndOffset).toBe(directory === FUTURE ? 2 : undefined);
+  });
+});
+
+describe('a topic can be re-created', () => {
+  const NEW_ID = 'BBBBBBBBBBBBBBBBBBBBBA';
+
+  it('after its log has failed without an I/O error', async () => {
+    const { logs, log } = await threeSegments({ dirs: ['/a'] });
+    log.compactable.fail(new TypeError('a bug'));
+    await logs.delete([ORDERS]);
+    expect((await logs.getOrCreate(ORDERS, NEW_ID)).logEndOffset).toBe(0);
+  });
+
+  it('if its old log is unreadable, which is then set aside', async () => {
+    const { fs, logs, open } = await threeSegments({ dirs: ['/a'] });
+    await logs.close();
+    fs.inject({ operation: 'read', path: /leader-epoch-checkpoint/, code: 'ERR_BUG', times: 1 });
+    const again = await open();
+    await expect(again.getOrCreate(ORDERS, TOPIC_ID)).rejects.toThrow('cannot be read');
+    expect((await again.getOrCreate(ORDERS, NEW_ID)).logEndOffset).toBe(0);
+    expect((await fs.list('/a')).map(({ name }) => name)).toContainEqual(expect.stringMatching(/-stray$/));
+  });
+});
+
 describe('a log directory stays online', () => {
   it('if a compaction is aborted just before it replaces its segments', async () => {
     const { logs, log } = await threeSegments();
@@ -166,7 +234,7 @@ describe('a log directory stays online', () => {
 it('recovery follows the table in docs/storage.md', () => {
   const text = readFileSync(new URL('../../../docs/storage.md', import.meta.url), 'utf8');
   const rows = [...text.matchAll(/^\| ([a-z ]+) \| (hole|truncate) \| (hole|truncate) \|/gm)];
-  expect(rows).toHaveLength(6);
+  expect(rows).toHaveLength(7);
   for (const [, fault, ...remedies] of rows) {
     const evidence = [true, false].map((isFlushed) => ({ isFlushed, isCommitted: false, refusesHoles: false }));
     expect(evidence.map((each) => remedyFor(fault as LogFault, each))).toEqual(remedies);

@@ -4,6 +4,7 @@
  */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
@@ -239,3 +240,19 @@ it.each([0, 8])(
     expect(await world.readAll()).toEqual(world.written[0]);
   },
 );
+
+it('the only replica reports a lost local segment that was never uploaded, and consumers do not skip it', async () => {
+  const world = await TieredCluster.start();
+  world.store.faults.capacityBytes = 0;
+  await world.write(9);
+  const { broker, machine } = world.node(1);
+  await world.within(broker.stop());
+  machine.kill();
+  await damageFile(machine.disk, `/data/orders-0/${'0'.repeat(20)}.log`, 'lose');
+  world.store.heal();
+  world.start(machine);
+  await world.run(10_000);
+  expect(world.node(1).broker.problems()).toEqual([expect.stringContaining('.log.damaged')]);
+  expect(await world.offset(EARLIEST_TIMESTAMP)).toBe(0);
+  expect(await world.fetch([0], { maxWaitMs: 500 })).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
+});

@@ -13,11 +13,10 @@ export type TransientSuffix = '.cleaned' | '.swap' | '.deleted';
 
 /**
  * Appended to the name of a `.log` file that preserves records for the operator: `.damaged` for the remains of a hole
- * in the log, `.cut` for records that followed lost writes, `.lost` for truncated records that may have been
- * committed, `.truncated` for other truncated records. A number is added if the name is taken. Apache Kafka ignores
- * these files.
+ * in the log, `.lost` for truncated records that may have been committed, `.truncated` for other truncated records.
+ * Only earlier builds wrote `.cut`. A number is added if the name is taken. Apache Kafka ignores these files.
  */
-export const KEPT_SUFFIXES = ['.damaged', '.cut', '.lost', '.truncated'] as const;
+export const KEPT_SUFFIXES = ['.damaged', '.lost', '.truncated', '.cut'] as const;
 export type KeptSuffix = (typeof KEPT_SUFFIXES)[number];
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';

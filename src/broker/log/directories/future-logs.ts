@@ -158,12 +158,15 @@ export class FutureLogs {
       await this.#discard(current);
     } else {
       // If the current log lost records in a crash or a truncation, the future log must drop them too.
-      const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
+      const end = intactEnd(held.log, commonEnd(held.log, current.log));
       // Restart the copy if the current log has been compacted beyond `end`. While the future log's directory was
       // offline, compaction may have removed tombstones for keys that the future log still contains, and the broker
       // cannot tell whether it did.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
-      await held.log.truncateTo(mayLackTombstones ? 0 : end);
+      // The future log may have the only copy of records that the current log has lost to disk damage.
+      const isLoss = current.log.damagedFrom !== undefined;
+      const discard = isLoss ? { reason: 'the log that it copies is damaged', isLoss } : undefined;
+      await held.log.truncateTo(mayLackTombstones ? 0 : end, discard);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
     }
   }
@@ -264,7 +267,12 @@ function copyState(from: Log, to: Log): void {
  * records in a power failure.
  */
 function contains(copy: Log, log: Log): boolean {
-  return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;
+  return intactEnd(copy, commonEnd(log, copy)) >= log.logEndOffset;
+}
+
+/** The offset, at most `limit`, below which the log has no hole and no missing end. */
+function intactEnd({ damagedFrom, logEndOffset }: Log, limit: number): number {
+  return Math.min(damagedFrom ?? logEndOffset, limit);
 }
 
 /**

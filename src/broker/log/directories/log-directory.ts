@@ -68,10 +68,11 @@ export class LogDirectory {
   readonly futures: FutureDirectory[] = [];
   /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
-  /** The paths of corrupt journal files. The broker never deletes these files; that is left to the operator. */
-  readonly damagedJournals = new Set<string>();
-  /** The paths of the `.lost` files that journal replay has saved for logs that no longer exist. */
-  readonly lostFiles = new Set<string>();
+  /**
+   * The paths of corrupt journals, and of the `.lost` files that journal replay has saved for logs that no longer exist.
+   * Only the operator deletes them.
+   */
+  readonly replayLeftovers = new Set<string>();
   isOffline = false;
   /** Whether a log has failed for a reason other than its disk. The next startup must then recover the logs. */
   hasFailedLog = false;
@@ -229,8 +230,8 @@ export class LogDirectory {
     const leftovers: string[] = [];
     for (const { name, isDirectory } of entries) {
       if (!isDirectory) {
-        if (name.startsWith(DAMAGED_JOURNAL_FILE)) this.damagedJournals.add(`${this.path}/${name}`);
-        if (offsetOfKept(name, '.lost') !== undefined) this.lostFiles.add(`${this.path}/${name}`);
+        const isLeftover = name.startsWith(DAMAGED_JOURNAL_FILE) || offsetOfKept(name, '.lost') !== undefined;
+        if (isLeftover) this.replayLeftovers.add(`${this.path}/${name}`);
         // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
@@ -256,11 +257,9 @@ export class LogDirectory {
     return { logs, leftovers };
   }
 
-  /** Removes the paths of files that no longer exist from `damagedJournals` and `lostFiles`. */
+  /** Removes the paths of files that no longer exist from `replayLeftovers`. */
   async forgetDeletedFiles(): Promise<void> {
-    for (const paths of [this.damagedJournals, this.lostFiles]) {
-      for (const path of paths) if (!(await this.#fs.exists(path))) paths.delete(path);
-    }
+    for (const path of this.replayLeftovers) if (!(await this.#fs.exists(path))) this.replayLeftovers.delete(path);
   }
 
   /**

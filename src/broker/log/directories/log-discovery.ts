@@ -11,7 +11,7 @@ import { type FileSystem, isFileSystemError } from '../../../common/platform/fil
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { replayJournal } from '../journal/replay.ts';
 import type { Log } from '../log.ts';
-import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
+import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
 import { formatPartitionMetadata, PARTITION_METADATA, parseDirectoryName } from './file-names.ts';
 import { topicIdIn } from './found-logs.ts';
@@ -22,14 +22,17 @@ import { contentOf, removeLogFiles } from './log-files.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRemover } from './log-remover.ts';
 
+/** A log that failed to load. Its files are left untouched. */
+export interface UnreadableLog extends LogLocation {
+  readonly error: KafkaError;
+}
+
 export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
   readonly directories: LogDirectories;
   /** The map to which the loaded logs are added, keyed by partition name. */
   readonly logs: Map<string, HeldLog>;
-  /**
-   * The error for each log that failed to load, keyed by partition name. The files of these logs are left untouched.
-   */
-  readonly unreadable: Map<string, KafkaError>;
+  /** The logs that failed to load, keyed by partition name. */
+  readonly unreadable: Map<string, UnreadableLog>;
   readonly futures: FutureLogs;
   readonly opener: LogOpener;
   readonly remover: LogRemover;
@@ -98,7 +101,7 @@ export class LogDiscovery {
     }
     const log = await opener.open({ topicPartition, topicId, home }, false).catch((error: unknown) => {
       if (isFileSystemError(error)) throw error;
-      this.#leaveUnread(topicPartition, home, error);
+      this.#leaveUnread({ topicPartition, topicId, home }, error);
     });
     if (log === undefined) return;
     const held = { log, home };
@@ -124,14 +127,16 @@ export class LogDiscovery {
    * Records that a log could not be loaded and leaves its files untouched. One corrupt log must not prevent the others
    * from being served.
    */
-  #leaveUnread(topicPartition: TopicPartition, home: LogDirectory, cause: unknown): void {
+  #leaveUnread(location: LogLocation, cause: unknown): void {
+    const { topicPartition, home } = location;
     const { unreadable, logger } = this.#options;
     const directory = pathOf(topicPartition, home);
     const reason = cause instanceof Error ? cause.message : String(cause);
     const message =
       `the log in ${directory} cannot be read: ${reason}. Its files are left as they are; samsa dump-log ${directory} shows ` +
       'what is wrong. Restore the directory, or move it away and restart, so that it is copied from another replica';
-    unreadable.set(partitionName(topicPartition), new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
+    const error = new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
+    unreadable.set(partitionName(topicPartition), { ...location, error });
     logger.error({ err: cause, directory }, message);
   }
 
@@ -201,13 +206,11 @@ export class LogDiscovery {
       );
     }
     const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
-    // Use the other log if the assigned one is empty or stale, so that the other log's additional records are not lost.
-    const isBehind =
-      other.log.logEndOffset > named.log.logEndOffset &&
-      !holdsAllOf(named.log, other.log) &&
-      holdsAllOf(other.log, named.log);
+    // Use the other log if the assigned one is empty, stale or damaged, so that the other log's records are not lost.
+    const mayLack = other.log.logEndOffset > named.log.logEndOffset || named.log.damagedFrom !== undefined;
+    const isBehind = mayLack && !holdsAllOf(named.log, other.log) && holdsAllOf(other.log, named.log);
     const [right, spare] = isBehind ? [other, named] : [named, other];
-    if (holdsAllOf(right.log, spare.log)) return this.#keepOnly(right, spare);
+    if (holdsAllOf(right.log, spare.log) && spare.log.holes.isEmpty) return this.#keepOnly(right, spare);
     await this.#setAside(
       spare,
       `${right.log.directory} is being served, and a duplicate log of the partition differs from it`,
@@ -217,13 +220,16 @@ export class LogDiscovery {
 
   /** Removes a duplicate log, once the log that replaces it is durable. */
   async #keepOnly(kept: HeldLog, spare: HeldLog): Promise<HeldLog> {
-    // A failed flush takes the directory offline. Both logs then stay on disk for the next startup to compare.
-    await kept.log.flush().catch(() => {});
-    if (kept.log.isOffline) await spare.log.abandon();
-    else {
-      await this.#options.remover.remove(spare);
-      await spare.home.forget([spare.log.topicPartition]);
+    try {
+      await kept.log.flush();
+    } catch (err) {
+      const fields = { err, directory: spare.log.directory };
+      this.#options.logger.warn(fields, 'keeping a duplicate log, because the other copy could not be flushed');
+      await spare.log.abandon();
+      return kept;
     }
+    await this.#options.remover.remove(spare);
+    await spare.home.forget([spare.log.topicPartition]);
     return kept;
   }
 
@@ -269,6 +275,7 @@ export class LogDiscovery {
  */
 function holdsAllOf(log: Log, other: Log): boolean {
   if (other.logEndOffset === other.logStartOffset) return true;
+  if (log.damagedFrom !== undefined) return false;
   const epoch = other.latestEpoch();
   const end = epoch === undefined ? null : log.endOffsetForEpoch(epoch);
   return end !== null && end.leaderEpoch === epoch && end.endOffset >= other.logEndOffset;

@@ -22,7 +22,7 @@ import { METADATA_PARTITION } from './file-names.ts';
 import { FutureLogs } from './future-logs.ts';
 import { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { LogDiscovery } from './log-discovery.ts';
+import { LogDiscovery, type UnreadableLog } from './log-discovery.ts';
 import { defaultIntervals, type LogManagerOptions } from './log-manager-options.ts';
 import { LogRemover } from './log-remover.ts';
 import { NameQueue } from './name-queue.ts';
@@ -62,7 +62,7 @@ export class LogManager {
   readonly #logger: Logger;
   readonly #directories: LogDirectories;
   readonly #logs = new Map<string, HeldLog>();
-  readonly #unreadable = new Map<string, KafkaError>();
+  readonly #unreadable = new Map<string, UnreadableLog>();
   readonly #changes = new NameQueue();
   readonly #opener: LogOpener;
   readonly #remover: LogRemover;
@@ -193,16 +193,9 @@ export class LogManager {
     return this.#directories.all.some(({ inventory }) => inventory.has(partitionName(tp), topicId));
   }
 
-  /**
-   * The paths of the corrupt journals and `.lost` files that journal replay has left at the top level of the log
-   * directories.
-   */
-  replayLeftovers(): { readonly damagedJournals: string[]; readonly lostFiles: string[] } {
-    const { all } = this.#directories;
-    return {
-      damagedJournals: all.flatMap((home) => [...home.damagedJournals]),
-      lostFiles: all.flatMap((home) => [...home.lostFiles]),
-    };
+  /** The paths of the corrupt journals and `.lost` files that journal replay has left in the log directories. */
+  replayLeftovers(): string[] {
+    return this.#directories.all.flatMap((home) => [...home.replayLeftovers]);
   }
 
   directoryId(tp: TopicPartition): string | undefined {
@@ -240,8 +233,13 @@ export class LogManager {
   getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
     const name = partitionName(tp);
     return this.#changes.run(name, async () => {
-      const damage = this.#unreadable.get(name);
-      if (damage !== undefined) throw damage;
+      const unreadable = this.#unreadable.get(name);
+      if (unreadable !== undefined) {
+        if ([topicId, ZERO_UUID].includes(unreadable.topicId)) throw unreadable.error;
+        // The log belongs to a deleted topic with the same name.
+        await this.#directories.orOffline(unreadable.home, () => this.#remover.setUnreadAside(unreadable));
+        this.#unreadable.delete(name);
+      }
       const held = this.#logs.get(name);
       if (held === undefined) return this.#create(tp, topicId, directoryId);
       const { log } = held;
@@ -398,7 +396,10 @@ export class LogManager {
     await this.#remover.close(DEFAULT_PARALLELISM);
     await closeLogs(this.#everyLog(), { fs: this.#fs, logger: this.#logger });
     for (const home of this.#directories.all) await this.#opener.journalOf(home).close();
-    await this.#directories.forEachOnline((home) => this.#opener.journalOf(home).remove());
+    await this.#directories.forEachOnline(async (home) => {
+      // A failed log is closed without a flush, so its latest records may be durable only in the journal.
+      if (!home.hasFailedLog) await this.#opener.journalOf(home).remove();
+    });
     await this.checkpointOffsets();
     await this.checkpointHighWatermarks();
     await this.#directories.forEachOnline(async (home) => {

@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
-import type { HeldLog } from '../log-opener.ts';
+import { type HeldLog, type LogLocation, pathOf } from '../log-opener.ts';
 import { removedDirectoryName } from './file-names.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { removeLogFiles } from './log-files.ts';
@@ -38,6 +38,7 @@ export class LogRemover {
    */
   async remove({ log, home }: HeldLog): Promise<void> {
     const { clock, fs, logger, tasks } = this.#options;
+    if (home.isOffline) return log.abandon();
     const directory = this.#nameFor(log.topicPartition, home, '-delete');
     try {
       await log.moveAway(directory);
@@ -64,6 +65,13 @@ export class LogRemover {
     await log.moveAway(directory);
     await log.abandon();
     return directory;
+  }
+
+  /** Like `setAside`, for a log that could not be loaded. */
+  async setUnreadAside({ topicPartition, home }: LogLocation): Promise<void> {
+    const directory = this.#nameFor(topicPartition, home, '-stray');
+    await this.#options.fs.rename(pathOf(topicPartition, home), directory);
+    this.#options.logger.warn({ directory }, 'set aside the unreadable log of a deleted topic');
   }
 
   /** Cancels pending removals; the next startup completes them. */

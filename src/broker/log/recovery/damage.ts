@@ -39,6 +39,8 @@ const MAX_OFFSETS = 2 ** 31 - 1;
 const COPY_BYTES = 1024 ** 2;
 /** An upper bound on the size of a batch. */
 const MAX_TORN_BYTES = 2 ** 30;
+/** Longer than any run of zeros in a batch header, and much shorter than a sector. */
+const BLANK = Buffer.alloc(48);
 
 /**
  * Finds the corrupt ranges, starting at the first invalid batch. Returns an empty list if no valid batch follows, in
@@ -99,6 +101,19 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (sizeInBytes <= left) return sizeInBytes < left && bytes.subarray(Math.max(sizeInBytes - 16, 0)).every(isUnused);
   bytes.writeInt32BE(left - LOG_OVERHEAD_BYTES, LENGTH);
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
+}
+
+/**
+ * Whether a corrupt range is one batch that reached the disk in full and was changed later. A lost write leaves zeros,
+ * from the start of a write or a sector to the end of one.
+ */
+export async function wasWritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
+  const size = end - position;
+  if (end === segment.sizeInBytes || size <= BATCH_HEADER_BYTES || size > MAX_TORN_BYTES) return false;
+  const bytes = Buffer.allocUnsafe(size);
+  await segment.readInto(bytes, position);
+  const isFramed = readInt64(bytes, 0) === offset && LOG_OVERHEAD_BYTES + readInt32(bytes, LENGTH) === size;
+  return isFramed && !bytes.includes(BLANK, LOG_OVERHEAD_BYTES) && bytes.readUInt16BE(size - 2) !== 0;
 }
 
 /**

@@ -1,7 +1,8 @@
 /**
  * The ranges of offsets that a log has lost to disk damage (ADR 0120). Each hole is recorded by a `.log.damaged` file,
  * which is named after its first offset and holds any bytes that could be salvaged. An empty batch covers the hole in
- * the log. Consumers get an error there, until the replica has refetched the records or the operator deletes the file.
+ * the log. Consumers and followers get an error there, until the replica has refetched the records or the operator
+ * deletes the file.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
@@ -32,7 +33,10 @@ export class Holes {
     const all: Hole[] = [];
     for (const file of names) {
       const from = offsetOfKept(file, '.damaged');
-      if (from !== undefined) all.push({ file, from, to: await endOfHole(segments.floor(from)?.[1], from) });
+      if (from === undefined) continue;
+      // The lost oldest segments of a tiered log have no empty batch.
+      const segment = segments.floor(from)?.[1];
+      all.push({ file, from, to: segment === undefined ? segments.first()![0] : await endOfHole(segment, from) });
     }
     return new Holes(
       storage,
@@ -60,8 +64,12 @@ export class Holes {
   }
 
   /** Forgets the holes that a truncation to `offset` has removed, since those offsets are fetched again. */
-  async truncateTo(offset: number): Promise<void> {
-    const removed = this.from(offset);
+  truncateTo(offset: number): Promise<void> {
+    return this.remove(this.from(offset));
+  }
+
+  /** Deletes the files of holes whose records have another copy. */
+  async remove(removed: readonly Hole[]): Promise<void> {
     if (removed.length === 0) return;
     const { fs, directory } = this.#storage;
     for (const { file } of removed) await fs.remove(`${directory}/${file}`);
@@ -86,9 +94,15 @@ export class Holes {
   }
 }
 
-async function endOfHole(segment: Segment | undefined, from: number): Promise<number> {
+/** The error for a reader that has reached a hole in the partition `name`. */
+export function lostIn(name: string, { from, to }: Hole): KafkaError {
+  const lost = `offsets ${from} to ${to - 1} of ${name} were lost to disk damage`;
+  return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/troubleshooting.md`);
+}
+
+async function endOfHole(segment: Segment, from: number): Promise<number> {
   try {
-    for await (const [first] of segment?.scan(await segment.positionOf(from)) ?? []) {
+    for await (const [first] of segment.scan(await segment.positionOf(from))) {
       const { count, baseOffset, nextOffset } = first!.batch;
       return count === 0 && baseOffset <= from ? nextOffset : from;
     }

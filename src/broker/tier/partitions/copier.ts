@@ -51,12 +51,12 @@ export class Copier {
     const [local] = this.uncopied;
     const { tiering } = log.config;
     if (local === undefined || tiering?.isCopying !== true || local.nextOffset > log.tiered.copyableEnd) return false;
-    // Never copy a corrupt segment, because other replicas would then delete their intact copies. Only the first
-    // corrupt offset is known, so later segments are not copied either.
+    // Never copy a hole: other replicas would delete their intact copies, and consumers would skip it. Segments are
+    // copied in order, so later ones wait too.
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
-    if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
+    if (damagedFrom < local.nextOffset) {
       throw new Error(
-        `the log is damaged at offset ${damagedFrom}, so another replica must upload it; start the broker that hosts that replica`,
+        `the log is damaged at offset ${damagedFrom}, so it is not uploaded: start the brokers of its other replicas, or see "Damaged files" in docs/troubleshooting.md`,
       );
     }
     if (!(await this.#isDue(log, local, tiering))) return false;

@@ -3,6 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { StoreError } from '../../../common/storage/store.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
+import { lostIn } from '../../log/recovery/holes.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { abortedBetween } from '../../log/segments/transaction-index.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -126,6 +127,10 @@ export class RemoteLog implements RemotePart, ReadSource {
 
   async read(from: number, limits: ReadLimits): Promise<FetchData> {
     this.#checkLoaded();
+    const hole = this.partition.log.holes.ahead(from);
+    if (hole !== undefined && hole.from <= from && this.copiedUntil(from) === from) {
+      throw lostIn(this.partition.name, hole);
+    }
     this.#checkStored(from);
     this.counts.fetchRequests++;
     const data = await this.#noteFailure(this.#read(from, limits)).catch((err) => {

@@ -111,6 +111,7 @@ export class TieredPartition {
       });
     };
     await step('reading the remote metadata', () => metadata.catchUp(this.remote.id));
+    await step('looking for lost local segments', () => this.#partition.log.tiered.closeCopiedHoles());
     if (failures.length === 0 && this.#duty !== 'follow') {
       await step('deleting remote segments', () => this.#applyRetention(signal));
       await step('copying a segment to remote storage', async () => {
@@ -160,9 +161,9 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   const { lineage } = remote;
   const spans = lineage.spans.slice(lineage.indexOf(log.logStartOffset));
   // The earliest remote segment may start after the log start offset. This happens if a previous leader deleted
-  // records, or if the broker crashed before it checkpointed the log start offset.
+  // records, or if the broker crashed before it checkpointed the log start offset. A hole must not be mistaken for that.
   const available = Math.min(spans[0]?.segment.startOffset ?? log.localStartOffset, log.localStartOffset);
-  let start = Math.max(log.logStartOffset, available);
+  let start = Math.max(log.logStartOffset, Math.min(available, log.damagedFrom ?? available));
   const { cleanupPolicy, retentionBytes } = log.config;
   if (!cleanupPolicy.has('delete')) return start;
   // Where segments overlap, count the shared records once.
