@@ -30,6 +30,9 @@ interface Served {
   readonly corrupt: Set<number>;
 }
 
+/** Retention or an election may intervene, and tiered records wait for the remote metadata. */
+const TRANSIENT = ['OFFSET_OUT_OF_RANGE', 'NOT_LEADER_OR_FOLLOWER', 'REPLICA_NOT_AVAILABLE'];
+
 export class Checker {
   readonly #world: World;
   readonly #ledger: Ledger;
@@ -184,8 +187,7 @@ export class Checker {
         served.corrupt.add(offset++);
         continue;
       }
-      // Retention or an election may have intervened.
-      if (error?.error === 'OFFSET_OUT_OF_RANGE' || error?.error === 'NOT_LEADER_OR_FOLLOWER') {
+      if (error !== null && TRANSIENT.includes(error.error)) {
         await this.#world.sleep(10);
         return this.#read(place, isolation);
       }

@@ -1,12 +1,16 @@
 /**
  * Enumerates the faults of one whole broker with two disks, as SQLite's tests do: a crash before every file operation,
- * an error in every file operation, and damage to every segment. The seed selects the workload, and whether the broker
- * is durable. Startup, recovery and shutdown are part of the workload.
+ * an error in every file operation, and damage to every segment. The seed selects the workload and its
+ * `Features`. Startup, recovery and shutdown are part of the workload.
  */
 import { crc32 } from 'node:zlib';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
+import type { TierFactory } from '../../../src/broker/node/open-tier.ts';
+import { Tier } from '../../../src/broker/tier/tier.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
+import { getOrInsert } from '../../../src/common/collections/get-or-insert.ts';
 import {
   type FileOperation,
   MemoryFileSystem,
@@ -17,13 +21,14 @@ import { seededRandom } from '../../../src/common/platform/random.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { SimulatedStore } from '../../support/simulated-store.ts';
 import { brokerConfig } from '../one-broker.ts';
 import { World } from '../world.ts';
 import { Checker, type Excuses } from './check.ts';
-import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
+import { copyLog, DAMAGES, damageFile, segmentFiles } from './damage.ts';
 import { OTHER_BROKERS, ownFiles, returnFrom } from './hand-over.ts';
-import { type Ledger, markFlushed, newLedger } from './ledger.ts';
-import { STORAGE_SETTINGS, Workload } from './workload.ts';
+import { copyLedger, existingPartitions, type Ledger, markFlushed, newLedger } from './ledger.ts';
+import { type Features, featuresOf, settingsFor, Workload } from './workload.ts';
 
 /** The number of distinct faults that a run has checked, by kind. */
 export interface FaultCounts {
@@ -39,38 +44,61 @@ const SETTLE_MS = 800;
 const NESTING = 100;
 /** `FAULT` is a regular expression that restricts a run to some faults, by the names in its report. */
 const SELECTED = new RegExp(process.env.FAULT ?? '');
-const configs = new Map<boolean, BrokerConfig>();
+const configs = new Map<string, BrokerConfig>();
+
+/** Everything that outlives a broker process. */
+interface State {
+  readonly features: Features;
+  readonly disk: MemoryFileSystem;
+  readonly objects: ReadonlyMap<string, Buffer>;
+  readonly ledger: Ledger;
+}
 
 /** One machine, whose broker the caller starts and stops. */
 class Bench extends World {
   readonly machine: SimulatedMachine;
-  readonly isDurable: boolean;
+  readonly features: Features;
   readonly ledger: Ledger;
+  readonly store = new SimulatedStore(this.random);
+  readonly workload: Workload;
   /** The error that made the broker exit, if any. */
   exit: unknown;
   #isWanted = false;
   #broker: Broker | undefined;
   #client: Cluster | undefined;
 
-  constructor(seed: number, isDurable: boolean, ledger = newLedger(), disk?: MemoryFileSystem) {
+  /** @param state continues from a copy of this state; by default, the machine is empty */
+  constructor(seed: number, state?: State) {
     super(seed);
-    this.isDurable = isDurable;
-    this.ledger = ledger;
-    const config =
-      configs.get(isDurable) ??
-      brokerConfig({ ...STORAGE_SETTINGS, ...(isDurable && { 'log.flush.interval.messages': '1' }) });
-    configs.set(isDurable, config);
+    this.features = state?.features ?? featuresOf(seed);
+    this.ledger = state === undefined ? newLedger() : copyLedger(state.ledger);
+    this.workload = new Workload(this, this.ledger, () => this.client, 1);
+    for (const [key, bytes] of state?.objects ?? []) this.store.objects.set(key, bytes);
+    const config = getOrInsert(configs, JSON.stringify(this.features), () => brokerConfig(settingsFor(this.features)));
     const onFatal = (failure: unknown): void => {
       this.exit ??= failure;
     };
     this.machine = this.add('node1', async (ports) => {
       if (!this.#isWanted) return;
       const options = { ...ports, config, logger: loggerOf(this), executor: new InlineExecutor(ports), onFatal };
-      this.#broker = await Broker.start(options).catch((failure) => void onFatal(failure));
+      const makeTier: TierFactory = (tier) => Tier.open({ ...tier, store: this.store.connect(ports.clock) });
+      this.#broker = await Broker.start({ ...options, makeTier }).catch((failure) => void onFatal(failure));
     });
     this.machine.kill();
-    if (disk !== undefined) this.machine.disk.forkFrom(disk);
+    if (state !== undefined) this.machine.disk.forkFrom(state.disk);
     this.#isWanted = true;
+  }
+
+  /** Captures the state, as if the broker were killed now. */
+  capture(): State {
+    const disk = new MemoryFileSystem({ tracksDurability: true });
+    disk.forkFrom(this.machine.disk);
+    return { features: this.features, disk, objects: new Map(this.store.objects), ledger: copyLedger(this.ledger) };
+  }
+
+  /** Takes a log offline as a bug in the broker would. */
+  failLog(place: TopicPartition): void {
+    this.#broker!.replicas.get(place).log.compactable.fail(new TypeError('a simulated bug'));
   }
 
   get client(): Cluster {
@@ -107,9 +135,9 @@ class Bench extends World {
    * @param afterStep returns true to end the workload early
    */
   async work(afterStep: () => Promise<boolean> | boolean): Promise<void> {
-    const workload = new Workload(this, this.ledger, () => this.client, 1);
+    const { workload } = this;
     await this.boot();
-    await this.perform('topics are created', workload.begin());
+    await this.perform('topics are created', workload.begin(this.features));
     for (let step = 0; step < STEPS && !(await afterStep()); step++) {
       const dice = this.random.float();
       if (dice < 0.06) {
@@ -137,10 +165,8 @@ class Bench extends World {
   }
 }
 
-interface CrashPoint {
+interface CrashPoint extends State {
   readonly name: string;
-  readonly disk: MemoryFileSystem;
-  readonly ledger: Ledger;
 }
 
 /** Collects the failures of a run, so that one failure does not hide others. */
@@ -170,7 +196,7 @@ class Findings {
  * @param stride checks only one in this many crash points
  */
 export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCounts> {
-  const isDurable = seed % 2 === 0;
+  const { isDurable } = featuresOf(seed);
   const findings = new Findings();
   const states = new Set<number>();
   let recoveries = 0;
@@ -180,9 +206,7 @@ export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCou
     let count = 0;
     bench.machine.disk.onOperation = (operation, path) => {
       if (!mayChangeDisk(operation) || (++count + seed) % stride !== 0) return;
-      const disk = new MemoryFileSystem({ tracksDurability: true });
-      disk.forkFrom(bench.machine.disk);
-      points.push({ name: `${prefix}${count} ${operation} ${path}`, disk, ledger: structuredClone(bench.ledger) });
+      points.push({ name: `${prefix}${count} ${operation} ${path}`, ...bench.capture() });
     };
     return points;
   };
@@ -199,7 +223,7 @@ export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCou
       states.add(digest);
       const hasLostPower = losesPower || lostPowerBefore === true;
       const isNested = lostPowerBefore === undefined && ++recoveries % NESTING === 0;
-      const newBench = () => new Bench(crc32(name) % 2 ** 30, isDurable, structuredClone(point.ledger), disk);
+      const newBench = () => new Bench(crc32(name) % 2 ** 30, { ...point, disk });
       await findings.note(name, async () => {
         const bench = newBench();
         await bench.boot();
@@ -214,7 +238,7 @@ export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCou
     }
   };
 
-  const bench = new Bench(seed, isDurable);
+  const bench = new Bench(seed);
   const points = watch(bench, '');
   const drain = async (): Promise<boolean> => {
     for (const point of points.splice(0)) await crashAt(point);
@@ -232,9 +256,9 @@ export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCou
  * @param stride fails only one in this many operations
  */
 export async function runDiskErrors(seed: number, stride = 1): Promise<FaultCounts> {
-  const isDurable = seed % 2 === 0;
+  const { isDurable } = featuresOf(seed);
   const operations: { readonly operation: FileOperation; readonly path: string }[] = [];
-  const plain = new Bench(seed, isDurable);
+  const plain = new Bench(seed);
   plain.machine.disk.onOperation = (operation, path) => void operations.push({ operation, path });
   await plain.work(() => false);
   await plain.stop();
@@ -247,7 +271,7 @@ export async function runDiskErrors(seed: number, stride = 1): Promise<FaultCoun
     if (dice * stride >= 1 || !SELECTED.test(name)) continue;
     errors++;
     await findings.note(name, async () => {
-      const bench = new Bench(seed, isDurable);
+      const bench = new Bench(seed);
       const { disk } = bench.machine;
       let count = 0;
       disk.onOperation = () => {
@@ -275,40 +299,89 @@ export async function runDiskErrors(seed: number, stride = 1): Promise<FaultCoun
       await bench.check();
     });
   }
+  await failLogs(seed, plain.capture(), findings, stride);
   findings.throwIfAny();
   return { faults: { 'injected errors': errors } };
 }
 
-/** Loses, shortens and corrupts each segment, after a kill and after a graceful shutdown. */
+/** Fails each log for a reason other than its disk. Its topic is then re-created, or the machine is rebooted. */
+async function failLogs(seed: number, state: State, findings: Findings, stride: number): Promise<void> {
+  const places = existingPartitions(state.ledger);
+  for (const at of places.keys()) {
+    for (const isRecreated of at % stride === 0 ? [true, false] : []) {
+      await findings.note(
+        `a bug in ${partitionName(places[at]!)}, ${isRecreated ? 're-create' : 'reboot'}`,
+        async () => {
+          const bench = new Bench(seed + at, state);
+          const place = existingPartitions(bench.ledger)[at]!;
+          await bench.boot();
+          // The first append is flushed to the segment, and the next ones go to the journal.
+          for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
+          bench.failLog(place);
+          if (isRecreated) {
+            await bench.perform('the topic is re-created', bench.workload.recreate(place.topic));
+            await bench.check();
+          } else await bench.stop();
+          bench.machine.losePower();
+          await bench.boot();
+          await bench.check({ lostUnflushed: !state.features.isDurable });
+        },
+      );
+    }
+  }
+}
+
+/**
+ * Loses, shortens and corrupts each segment: after a kill, after a kill and a reboot, after a graceful shutdown, and
+ * while the other disk has a copy of the log.
+ */
 export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCounts> {
-  const bench = new Bench(seed, seed % 2 === 0);
-  await bench.work(() => false);
+  const bench = new Bench(seed);
+  let step = 0;
+  await bench.work(() => {
+    // Leave the tiered topic with segments that are not uploaded.
+    if (++step === STEPS / 2) bench.store.faults.capacityBytes = 0;
+    return false;
+  });
   await bench.run(SETTLE_MS);
-  const killed = new MemoryFileSystem({ tracksDurability: true });
-  killed.forkFrom(bench.machine.disk);
+  for (const place of existingPartitions(bench.ledger)) {
+    for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
+  }
+  const [kill, reboot] = [bench.capture(), bench.capture()];
+  reboot.disk.remount();
   await bench.stop();
+  const shutdown = bench.capture();
   const findings = new Findings();
-  let count = 0;
-  for (const [how, disk] of Object.entries({ kill: killed, shutdown: bench.machine.disk })) {
-    for (const { partition, path, isActive } of segmentFiles(disk)) {
+  let [count, checked] = [0, 0];
+  for (const [how, state] of Object.entries({ kill, reboot, shutdown, duplicate: shutdown, future: shutdown })) {
+    const copy = how === 'duplicate' || how === 'future' ? how : undefined;
+    for (const { partition, path, isActive, batchCount } of segmentFiles(state.disk)) {
       for (const damage of DAMAGES) {
-        // Nothing records where the log of a killed broker ended (docs/storage.md).
-        if (how === 'kill' && isActive && damage !== 'flip a byte in') continue;
+        // Nothing records where the log of a killed broker ended, and after a reboot, a corrupt last batch may be a torn
+        // write (docs/storage.md).
+        if (state !== shutdown && isActive && !damage.includes('flip')) continue;
+        if (state === reboot && (!damage.includes('flip') || batchCount === 1)) continue;
+        // Startup chooses between the copies without reading them.
+        if (copy !== undefined && damage === 'flip a byte in') continue;
         if ((++count + seed) % stride !== 0) continue;
+        checked++;
         await findings.note(`${how}, ${damage} ${path}`, async () => {
-          const damaged = new Bench(seed + count, bench.isDurable, structuredClone(bench.ledger), disk);
-          await damageFile(damaged.machine.disk, path, damage);
+          const damaged = new Bench(seed + count, state);
+          const { disk } = damaged.machine;
+          const copied = copy === undefined ? path : await copyLog(disk, path, copy);
+          await damageFile(disk, copy === 'future' ? copied : path, damage);
           // A second restart must not forget the damage.
           for (const _ of [1, 2]) {
             await damaged.boot();
-            await damaged.check({ damaged: partition });
+            if (copy !== undefined) await damaged.run(SETTLE_MS);
+            await damaged.check(copy === undefined ? { damaged: partition } : {});
           }
         });
       }
     }
   }
   findings.throwIfAny();
-  return { faults: { 'damaged files': Math.floor(count / stride) } };
+  return { faults: { 'damaged files': checked } };
 }
 
 /**
@@ -316,7 +389,7 @@ export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCo
  * reported afterwards.
  */
 export async function runHandOvers(seed: number): Promise<FaultCounts> {
-  const bench = new Bench(seed, seed % 2 === 0);
+  const bench = new Bench(seed);
   const earlier: ReturnType<typeof ownFiles>[] = [];
   let step = 0;
   await bench.work(() => {
@@ -329,7 +402,7 @@ export async function runHandOvers(seed: number): Promise<FaultCounts> {
   for (const [at, files] of earlier.entries()) {
     for (const other of OTHER_BROKERS) {
       await findings.note(`${other} from step ${(at + 1) * HAND_OVER_STEPS}`, async () => {
-        const back = new Bench(seed + at, bench.isDurable, structuredClone(bench.ledger), bench.machine.disk);
+        const back = new Bench(seed + at, bench.capture());
         await returnFrom(other, back.machine.disk, files);
         // The second startup follows a kill, and trusts Samsa's own files again.
         for (const _ of [1, 2]) {

@@ -1,15 +1,26 @@
 /** Loses or damages the segment files of a stopped broker. */
+import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { LOG_DIRS } from './workload.ts';
 
-export const DAMAGES = ['lose', 'lose with its indexes', 'flip a byte in', 'shorten'] as const;
+export const DAMAGES = ['lose', 'lose with its indexes', 'flip a byte in', 'unindex and flip', 'shorten'] as const;
 export type Damage = (typeof DAMAGES)[number];
+
+/** The files that each damage removes. A missing index makes startup validate a segment that it would otherwise trust. */
+const REMOVED: Readonly<Record<Damage, readonly string[]>> = {
+  lose: ['.log'],
+  'lose with its indexes': ['.log', '.index', '.timeindex', '.txnindex', '.snapshot'],
+  'flip a byte in': [],
+  'unindex and flip': ['.index'],
+  shorten: [],
+};
 
 export interface SegmentFile {
   readonly partition: string;
   readonly path: string;
   readonly isActive: boolean;
+  readonly batchCount: number;
 }
 
 /** The segments of the workload's topics that contain batches. */
@@ -22,31 +33,64 @@ export function segmentFiles({ startup }: MemoryFileSystem): SegmentFile[] {
         .flatMap(({ name }) => (name.endsWith('.log') ? [`${logDir}/${partition}/${name}`] : []))
         .sort();
       return paths
-        .map((path) => ({ partition, path, isActive: path === paths.at(-1) }))
-        .filter(({ path }) => startup.readFile(path)!.some((byte) => byte !== 0));
+        .map((path) => ({
+          ...{ partition, path, isActive: path === paths.at(-1) },
+          batchCount: batchEnds(startup.readFile(path)!).length,
+        }))
+        .filter(({ batchCount }) => batchCount > 0);
     }),
   );
 }
 
-export async function damageFile(disk: MemoryFileSystem, path: string, damage: Damage): Promise<void> {
-  // Work on a copy, because the disk of a stopped machine does not respond.
+export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage): Promise<void> {
+  return offline(disk, path, async (copy) => {
+    const bytes = await copy.readFile(path);
+    const ends = batchEnds(bytes);
+    if (damage === 'flip a byte in' || damage === 'unindex and flip') {
+      bytes[ends[0]! - 2]! ^= 0x10;
+      await copy.writeFile(path, bytes, { sync: true });
+    }
+    if (damage === 'shorten') await copy.writeFile(path, bytes.subarray(0, ends.at(-2) ?? 0), { sync: true });
+    for (const suffix of REMOVED[damage]) await copy.remove(path.replace(/\.log$/, suffix));
+  });
+}
+
+/**
+ * Copies the log with the segment at `path` to the other log directory, as an interrupted move would leave it. Returns
+ * the path of the segment's copy.
+ */
+export async function copyLog(disk: MemoryFileSystem, path: string, kind: 'duplicate' | 'future'): Promise<string> {
+  const from = dirname(path);
+  const logDir = LOG_DIRS.find((each) => each !== dirname(from))!;
+  const to = `${logDir}/${basename(from)}${kind === 'future' ? `.${'0'.repeat(32)}-future` : ''}`;
+  await offline(disk, path, async (copy) => {
+    await copy.makeDirectory(to);
+    for (const { name } of await copy.list(from)) {
+      await copy.replaceFile(`${to}/${name}`, await copy.readFile(`${from}/${name}`));
+    }
+  });
+  return `${to}/${basename(path)}`;
+}
+
+/** Works on a copy, because the disk of a stopped machine does not respond. Written files get the time of `path`. */
+async function offline(
+  disk: MemoryFileSystem,
+  path: string,
+  change: (copy: MemoryFileSystem) => Promise<void>,
+): Promise<void> {
   const copy = new MemoryFileSystem({ tracksDurability: true, now: () => disk.startup.stat(path).modifiedMs });
   copy.forkFrom(disk);
-  const bytes = await copy.readFile(path);
-  // A preallocated segment ends in zeros.
+  await change(copy);
+  disk.forkFrom(copy);
+}
+
+function batchEnds(bytes: Buffer): number[] {
   const ends: number[] = [];
+  // A preallocated segment ends in zeros.
   for (let at = 0; at + 12 <= bytes.length && bytes.readInt32BE(at + 8) > 0; at = ends.at(-1)!) {
     const [batch] = batches(bytes.subarray(at, at + 12 + bytes.readInt32BE(at + 8)));
     if (batch === undefined) break;
     ends.push(at + batch.sizeInBytes);
   }
-  if (damage === 'flip a byte in') {
-    bytes[(ends[0] ?? 2) - 2]! ^= 0x10;
-    await copy.writeFile(path, bytes, { sync: true });
-  } else if (damage === 'shorten') await copy.writeFile(path, bytes.subarray(0, ends.at(-2) ?? 0), { sync: true });
-  else {
-    const suffixes = damage === 'lose' ? ['.log'] : ['.log', '.index', '.timeindex', '.txnindex', '.snapshot'];
-    for (const suffix of suffixes) await copy.remove(path.replace(/\.log$/, suffix));
-  }
-  disk.forkFrom(copy);
+  return ends;
 }

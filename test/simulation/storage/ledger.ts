@@ -11,6 +11,8 @@ export interface SentRecord {
   /** Identifies the record, even if it is a tombstone. */
   readonly timestamp: number;
   readonly transaction?: number;
+  /** The offset of a mirrored record in its source. */
+  readonly sourceOffset?: number;
   /** Undefined unless the record was acknowledged or read. */
   offset?: number;
   /** Whether a graceful shutdown has flushed the record. */
@@ -56,6 +58,25 @@ export interface Ledger {
 
 export function newLedger(): Ledger {
   return { topics: new Map(), transactions: [], strays: new Set(), counter: 0 };
+}
+
+/** Like `structuredClone`, but several times faster. */
+export function copyLedger({ topics, transactions, strays, counter }: Ledger): Ledger {
+  const copyPartition = (place: PartitionLedger): PartitionLedger => {
+    const records = place.records.map((record) => ({ ...record }));
+    const copyOf = (record: SentRecord): SentRecord => records[place.records.lastIndexOf(record)]!;
+    const { lastBatch, commits, everCommitted } = place;
+    return {
+      ...{ ...place, records, commits: [...commits], everCommitted: [...everCommitted] },
+      ...(lastBatch && { lastBatch: { ...lastBatch, records: lastBatch.records.map(copyOf) } }),
+    };
+  };
+  return {
+    topics: new Map(
+      Array.from(topics, ([name, topic]) => [name, { ...topic, partitions: topic.partitions.map(copyPartition) }]),
+    ),
+    ...{ transactions: [...transactions], strays: new Set(strays), counter },
+  };
 }
 
 export function existingPartitions({ topics }: Ledger): PartitionLedger[] {

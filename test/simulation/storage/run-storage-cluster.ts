@@ -1,6 +1,6 @@
 /**
- * Runs the storage workload on three durable brokers with two disks each. Machines crash, flushes
- * fail, and segment files are lost or damaged. No loss is excused.
+ * Runs the storage workload on three brokers with two disks each. Machines crash, flushes fail, and segment files are
+ * lost or damaged. No loss is excused, so unless the brokers are durable, one disk per round may lose unflushed data.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -15,25 +15,20 @@ import { Checker } from './check.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
 import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
 import { existingPartitions, type Ledger, newLedger } from './ledger.ts';
-import { STORAGE_SETTINGS, Workload } from './workload.ts';
+import { featuresOf, settingsFor, Workload } from './workload.ts';
 
 const IDS = [1, 2, 3];
 const CALM_MS = 60_000;
 const CLIENT = { 'request.timeout.ms': '2000', 'default.api.timeout.ms': '10000' };
-const CLUSTER_SETTINGS = {
-  ...SETTINGS,
-  ...STORAGE_SETTINGS,
-  'log.cleaner.enable': 'true',
-  'transaction.state.log.num.partitions': '1',
-  'log.flush.interval.messages': '1',
-  'min.insync.replicas': '2',
-};
+const CLUSTER_SETTINGS = { 'log.cleaner.enable': 'true', 'min.insync.replicas': '2' };
 
 class StorageCluster extends BrokerCluster {
   protected override readonly logger = loggerOf(this);
   /** The machines whose current process has seen a failed flush. Only these may exit. */
   readonly #failedDisks = new Set<SimulatedMachine>();
   readonly #heals: (() => void)[] = [];
+  /** The machines that may lose unflushed data. */
+  fragile: readonly SimulatedMachine[] = [];
 
   override trouble(): void {
     const node = this.pick(this.nodes);
@@ -42,7 +37,7 @@ class StorageCluster extends BrokerCluster {
     const dice = this.random.float();
     if (dice < 0.5) this.crash(machine);
     else if (dice < 0.6) for (const each of this.machines) this.crash(each);
-    else if (dice < 0.8) this.restart(node);
+    else if (dice < 0.8 || !this.fragile.includes(machine)) this.restart(node);
     else {
       const onStruck = (): void => {
         this.tell(`a flush fails on ${machine.name}`);
@@ -51,6 +46,10 @@ class StorageCluster extends BrokerCluster {
       };
       this.#heals.push(machine.disk.inject({ operation: 'sync', code: 'EIO', times: 1, onStruck }));
     }
+  }
+
+  override crash(machine: SimulatedMachine, losesPower = this.chance(0.5)): void {
+    super.crash(machine, losesPower && this.fragile.includes(machine));
   }
 
   override start(machine: SimulatedMachine): void {
@@ -80,18 +79,38 @@ class StorageCluster extends BrokerCluster {
     const { topic, partition } = place;
     const { replicas } = imageOf(this.nodes[0]!).topicsByName.get(topic)!.partitions.get(partition)!;
     const { broker, machine } = this.nodes.find(({ id }) => id === replicas[0])!;
-    await this.finish(broker.stop());
+    const damage = this.pick(DAMAGES)!;
+    // Startup finds a flipped byte only in the active segment of a killed broker. tier/bit-rot.test.ts covers the scrub.
+    const isKilled = damage === 'flip a byte in';
+    if (!isKilled) await this.finish(broker.stop());
     machine.kill();
-    const files = segmentFiles(machine.disk).filter((file) => file.partition === partitionName(place));
+    const files = segmentFiles(machine.disk).filter(
+      (file) => file.partition === partitionName(place) && (file.isActive || !isKilled),
+    );
     const file = this.chance(0.5) ? files[0] : this.pick(files);
-    // After a graceful shutdown, only the scrub or a reader finds a flipped byte; tier/bit-rot.test.ts covers those.
-    const damage = this.pick(DAMAGES.filter((each) => each !== 'flip a byte in'))!;
     this.tell(`${machine.name}: ${damage} ${file?.path}`);
     if (file !== undefined) await damageFile(machine.disk, file.path, damage);
     await this.recover();
     const body = { electionType: 0, topicPartitions: [{ topic, partitions: [partition] }], timeoutMs: 1000 };
     await this.finish((await this.finish(this.newClient().any())).send(api.electLeaders, body));
     await this.recover();
+  }
+
+  /** Removes the first segment of a partition from all replicas. Consumers must not skip its records afterwards. */
+  async damageAll(ledger: Ledger): Promise<void> {
+    const damaged = 'plain-0';
+    const { nodes } = this;
+    const firstOf = ({ disk }: SimulatedMachine) => segmentFiles(disk).find(({ partition }) => partition === damaged);
+    // Let the followers learn the high watermark.
+    await this.run(1000);
+    for (const { machine } of nodes) machine.kill();
+    if (nodes.some(({ machine }) => firstOf(machine)?.isActive !== false)) return;
+    this.tell(`all replicas lose the first segment of ${damaged}`);
+    for (const { machine } of nodes) await damageFile(machine.disk, firstOf(machine)!.path, 'lose');
+    this.calm();
+    await this.until('all brokers serve', () => this.allKnow(IDS), CALM_MS);
+    await this.run(3000);
+    await this.settled('the check ends', new Checker(this, ledger, this.newClient(), { damaged }).check(), CALM_MS);
   }
 
   /** Checks that every replica of an uncompacted topic has all offsets, so that none depends on the leader's copy. */
@@ -116,11 +135,12 @@ class StorageCluster extends BrokerCluster {
 /** @param rounds each round has five seconds of faults, and then damages a file */
 export async function runStorageCluster(seed: number, rounds = 4): Promise<FaultCounts> {
   const world = new StorageCluster(seed, [1, 1000]);
-  await world.boot(IDS, IDS, CLUSTER_SETTINGS);
+  const features = featuresOf(seed);
+  await world.boot(IDS, IDS, { ...SETTINGS, ...settingsFor(features), ...CLUSTER_SETTINGS });
   const ledger = newLedger();
   const client = world.newClient(CLIENT);
   const workload = new Workload(world, ledger, () => client, IDS.length);
-  await world.finish(workload.begin());
+  await world.finish(workload.begin(features));
   let isCalm = true;
   world.repeat([300, 2500], () => void (isCalm || world.trouble()));
   const work = async (): Promise<void> => {
@@ -139,6 +159,7 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
   };
   for (let round = 0; round < rounds; round++) {
     isCalm = false;
+    world.fragile = features.isDurable ? world.machines : [world.pick(world.machines)!];
     const working = work();
     working.catch((failure) => world.fail(failure));
     await world.run(5000);
@@ -148,5 +169,6 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
     await world.damageOne(ledger);
     await check();
   }
+  await world.damageAll(ledger);
   return { faults: { 'damaged files': rounds } };
 }

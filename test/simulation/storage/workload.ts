@@ -6,6 +6,9 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { MirrorPartitionWriter } from '../../../src/admin/mirror/partition-writer.ts';
+// Preload this lazily imported module, because virtual time does not wait for imports.
+import '../../../src/broker/mirroring/mirrors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
@@ -14,6 +17,7 @@ import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { groupByLeader } from '../../../src/client/offsets.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
+import { MIRROR_TOPIC_KEYS } from '../../../src/common/config/mirror-keys.ts';
 import * as api from '../../support/apis.ts';
 import type { World } from '../world.ts';
 import { existingPartitions, type Ledger, type PartitionLedger, type SentBatch, type SentRecord } from './ledger.ts';
@@ -22,7 +26,7 @@ export const LOG_DIRS = ['/a', '/b'];
 export const GROUP = 'readers';
 
 /** Small files and short intervals, so that a few seconds include every periodic task. */
-export const STORAGE_SETTINGS = {
+const STORAGE_SETTINGS = {
   'log.dirs': LOG_DIRS.join(),
   'log.cleaner.backoff.ms': '150',
   'log.cleaner.dedupe.buffer.size': '1100000',
@@ -39,12 +43,45 @@ export const STORAGE_SETTINGS = {
   'metadata.max.retention.bytes': '3000',
 };
 
-const SMALL = { 'internal.segment.bytes': 400, 'index.interval.bytes': 100, 'min.cleanable.dirty.ratio': 0.01 };
+const TIER_SETTINGS = {
+  'samsa.remote.storage': 's3://simulated',
+  'samsa.remote.storage.cache.bytes': String(4 * 1024 ** 2),
+  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+};
+
+/** The features that a seed turns on. Four consecutive seeds cover all combinations. */
+export interface Features {
+  readonly isDurable: boolean;
+  /** Whether the workload has a tiered topic and a mirror topic. */
+  readonly hasCopies: boolean;
+}
+
+export function featuresOf(seed: number): Features {
+  return { isDurable: seed % 2 === 0, hasCopies: seed % 4 === 0 || seed % 4 === 3 };
+}
+
+export function settingsFor({ isDurable, hasCopies }: Features): Record<string, string> {
+  return {
+    ...STORAGE_SETTINGS,
+    ...(isDurable && { 'log.flush.interval.messages': '1' }),
+    ...(hasCopies && TIER_SETTINGS),
+  };
+}
+
+const SMALL = {
+  'internal.segment.bytes': 400,
+  'index.interval.bytes': 100,
+  'min.cleanable.dirty.ratio': 0.01,
+  'remote.storage.enable': 'false',
+};
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
   plain: SMALL,
   keyed: { ...SMALL, 'cleanup.policy': 'compact', 'delete.retention.ms': 300 },
   aged: { ...SMALL, 'retention.bytes': 600, preallocate: 'true' },
+  tiered: { ...SMALL, 'remote.storage.enable': 'true', 'local.retention.bytes': 400 },
+  mirrored: { ...SMALL, [MIRROR_TOPIC_KEYS.name]: 'source', [MIRROR_TOPIC_KEYS.source]: 'topic' },
 };
+const COPIES = ['tiered', 'mirrored'];
 const KEYS = 4;
 const FIRST_PRODUCER_ID = 1_000_000;
 
@@ -61,14 +98,14 @@ export class Workload {
     this.#replicationFactor = replicationFactor;
   }
 
-  async begin(): Promise<void> {
-    for (const name of Object.keys(TOPICS)) await this.#create(name);
+  async begin({ hasCopies }: Features): Promise<void> {
+    for (const name of Object.keys(TOPICS)) if (hasCopies || !COPIES.includes(name)) await this.#create(name);
   }
 
   /** Performs one random operation. If it rejects, the ledger allows for either outcome. */
   async step(): Promise<void> {
     const world = this.#world;
-    for (const [name, { state }] of this.#ledger.topics) if (state !== 'exists') await this.#recreate(name);
+    for (const [name, { state }] of this.#ledger.topics) if (state !== 'exists') await this.recreate(name);
     const place = world.pick(existingPartitions(this.#ledger))!;
     const operations = [
       [8, 'produce', () => this.#produceSome(place)],
@@ -77,7 +114,7 @@ export class Workload {
       [2, 'delete records', () => this.#deleteRecords(place)],
       [2, 'move', () => this.#move(place)],
       [2, 'change the cleanup policy', () => this.#changePolicy()],
-      [1, 're-create', () => this.commit(place).then(() => this.#recreate(place.topic))],
+      [1, 're-create', () => this.commit(place).then(() => this.recreate(place.topic))],
       [2, 'idle', () => world.sleep(world.between([0, 500]))],
     ] as const;
     const [, name, run] = world.pick(operations.flatMap((each) => Array.from({ length: each[0] }, () => each)))!;
@@ -86,6 +123,7 @@ export class Workload {
   }
 
   async produce(place: PartitionLedger): Promise<void> {
+    if (place.topic === 'mirrored') return this.#mirror(place);
     const last = place.lastBatch;
     const mayContinue = last?.records[0]?.offset !== undefined;
     const batch: SentBatch = {
@@ -102,7 +140,7 @@ export class Workload {
     const { transactions } = this.#ledger;
     const id = transactions.push('aborted') - 1;
     const abort = new Error('aborted by the workload');
-    const all = existingPartitions(this.#ledger);
+    const all = existingPartitions(this.#ledger).filter(({ topic }) => topic !== 'mirrored');
     const done = new TransactionalProducer(transactionalId).run(this.#client(), async (transaction) => {
       for (const place of all.length === 0 ? [] : [this.#world.pick(all)!, this.#world.pick(all)!]) {
         const record = this.#newRecord(place, id);
@@ -126,6 +164,18 @@ export class Workload {
     place.everCommitted.push(offset);
     await commitOffsets(this.#client(), GROUP, [{ topic: place.topic, partition: place.partition, offset }]);
     place.commits = [offset];
+  }
+
+  /** Adds a record to an imaginary source that has gaps, and copies whatever the mirror partition lacks. */
+  async #mirror(place: PartitionLedger): Promise<void> {
+    const { records } = place;
+    const sourceOffset = (records.at(-1)?.sourceOffset ?? -1) + (this.#world.chance(0.3) ? 5 : 1);
+    Object.assign(this.#newRecord(place), { sourceOffset });
+    const writer = await MirrorPartitionWriter.open(this.#client(), place);
+    const missing = records.filter((record) => record.sourceOffset! >= writer.endOffset);
+    const batches = missing.map((record) => buildBatch([contentOf(record)], { baseOffset: record.sourceOffset! }));
+    await writer.append(Buffer.concat(batches));
+    for (const record of missing) record.offset = record.sourceOffset!;
   }
 
   async #produceSome(place: PartitionLedger): Promise<void> {
@@ -166,7 +216,7 @@ export class Workload {
     this.#ledger.topics.set(name, { ...topic, state: 'exists', topicId: created.topicId });
   }
 
-  async #recreate(name: string): Promise<void> {
+  async recreate(name: string): Promise<void> {
     const topic = this.#ledger.topics.get(name)!;
     const client = this.#client();
     // Delete by ID, so that a delayed request cannot hit the next topic with this name.
@@ -215,13 +265,14 @@ export class Workload {
   }
 }
 
+function contentOf({ key, value, timestamp }: SentRecord) {
+  return { timestamp, key: Buffer.from(key), value: value === null ? null : Buffer.from(value) };
+}
+
 /** Produces a batch with acks=all, and returns its base offset. Retries are idempotent. */
 export function sendBatch(client: Cluster, place: TopicPartition, batch: SentBatch): Promise<number> {
   const { producerId, baseSequence } = batch;
-  const contents = batch.records.map(({ key, value, timestamp }) => ({
-    ...{ timestamp, key: Buffer.from(key) },
-    value: value === null ? null : Buffer.from(value),
-  }));
+  const contents = batch.records.map(contentOf);
   return client.retrying(async () => {
     const { byLeader, leaderless } = await groupByLeader(client, [place]);
     for (const error of leaderless.values()) throw error;
