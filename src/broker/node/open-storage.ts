@@ -164,6 +164,12 @@ function openLogs(
     producerExpirationCheckIntervalMs: config.producerIdExpirationCheckIntervalMs,
     topicId: (name) => metadata.image().topicsByName.get(name)?.id,
     topicName: (topicId) => metadata.image().topicsById.get(topicId)?.name,
+    assignedLogs: (directoryId) =>
+      [...metadata.image().topicsById.values()].flatMap(({ name: topic, id: topicId, partitions }) =>
+        [...partitions.values()].flatMap(({ partition, directories }) =>
+          directories.includes(directoryId) ? [{ topic, topicId, partition }] : [],
+        ),
+      ),
     assignedDirectory: (topicId, { partition }) => {
       const registration = metadata.image().topicsById.get(topicId)?.partitions.get(partition);
       return registration?.directories[registration.replicas.indexOf(config.nodeId)];

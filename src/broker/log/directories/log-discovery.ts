@@ -13,7 +13,7 @@ import { replayJournal } from '../journal/replay.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
-import { formatPartitionMetadata, PARTITION_METADATA, parseDirectoryName } from './file-names.ts';
+import { formatPartitionMetadata, METADATA_PARTITION, PARTITION_METADATA, parseDirectoryName } from './file-names.ts';
 import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
@@ -27,7 +27,8 @@ export interface UnreadableLog extends LogLocation {
   readonly error: KafkaError;
 }
 
-export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
+export interface LogDiscoveryOptions
+  extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory' | 'assignedLogs'> {
   readonly directories: LogDirectories;
   /** The map to which the loaded logs are added, keyed by partition name. */
   readonly logs: Map<string, HeldLog>;
@@ -62,10 +63,24 @@ export class LogDiscovery {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
     await directories.forEachOnline(async (home) => {
+      await this.#completeInventory(home);
       this.#pruneInventory(home);
       await home.takeOver();
       await recordSession(fs, home.path);
     });
+  }
+
+  /**
+   * Lists all logs that are assigned to an old copy of a directory, whose own inventory lacks the later ones. The copy
+   * shows a graceful shutdown, although the broker has since run on the other directories.
+   */
+  async #completeInventory(home: LogDirectory): Promise<void> {
+    const { directories, assignedLogs } = this.#options;
+    const offset = home.highWatermark(METADATA_PARTITION);
+    if (!home.wasCleanlyClosed || home.id === undefined || offset === undefined) return;
+    if (!directories.all.some((other) => (other.highWatermark(METADATA_PARTITION) ?? -1) > offset)) return;
+    for (const log of assignedLogs?.(home.id) ?? []) home.inventory.add(partitionName(log), log.topicId);
+    await home.inventory.save();
   }
 
   /** Stops listing the logs that are absent for a good reason: they were deleted, reassigned or moved. */

@@ -1,5 +1,5 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -39,6 +39,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly topicId?: (name: string) => string | undefined;
   /** The ID of the directory that the metadata assigns to the partition. */
   readonly assignedDirectory?: (topicId: string, topicPartition: TopicPartition) => string | undefined;
+  /** Returns the logs that the metadata assigns to a directory. */
+  readonly assignedLogs?: (directoryId: string) => readonly TopicIdPartition[];
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
   /**
