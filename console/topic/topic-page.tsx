@@ -1,5 +1,6 @@
 import { Button, Tabs } from '@mantine/core';
 import { useState } from 'react';
+import type { ApplicationFinding } from '../api/diagnostics.ts';
 import type { Message } from '../api/messages.ts';
 import { deleteTopic, describeTopic, emptyTopic, messagesIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
@@ -9,7 +10,7 @@ import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { ApplicationFindings, useFindings } from '../clients/application-findings.tsx';
 import { Configs } from '../configs/configs.tsx';
-import { counted } from '../format/numbers.ts';
+import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -61,7 +62,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       <div className="page-head">
         {title}
         <TopicMark topic={topic} />
-        <span className="facts">{topic !== undefined && factsOf(topic)}</span>
+        <span className="facts">{topic !== undefined && factsOf(topic, findings)}</span>
         {canWrite && topic?.internal !== true && (
           <div className="actions">
             <OpenButton isDangerous onClick={() => setAsked('empty')}>
@@ -150,8 +151,14 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   );
 }
 
-function factsOf(topic: TopicDetails): string {
-  return `${topic.offline > 0 ? 'At least ' : ''}${counted(allMessages(topic), 'message')} in ${counted(topic.partitions.length, 'partition')}`;
+function factsOf(topic: TopicDetails, findings: readonly ApplicationFinding[]): string {
+  // The list shows what a read_committed consumer would receive.
+  const hidden = topic.partitions.reduce((sum, { partition, latest }) => {
+    const offset = findings.find((each) => each.code === 'open-transaction' && each.partition === partition)?.offset;
+    return sum + (latest === null ? 0 : Math.max(0, latest - (offset ?? latest)));
+  }, 0);
+  const ofThem = hidden === 0 ? '' : `, ${count(hidden)} of them hidden by an open transaction`;
+  return `${topic.offline > 0 ? 'At least ' : ''}${counted(allMessages(topic), 'message')} in ${counted(topic.partitions.length, 'partition')}${ofThem}`;
 }
 
 function allMessages({ partitions }: TopicDetails): number {
