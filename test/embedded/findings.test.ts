@@ -1,10 +1,12 @@
 /** Findings, clients and traces through the embedded API, the CLI and HTTP, with kafkajs as the application. */
 import kafkajs, { type ConsumerConfig, type EachMessageHandler } from 'kafkajs';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
 import { cli } from '../cli/commands/support.ts';
 import { callOn } from '../services/http/support.ts';
 import { eventually } from '../support/eventually.ts';
+import { RawClient } from '../support/raw-client.ts';
 
 type Target = EmbeddedBroker | EmbeddedCluster;
 
@@ -92,6 +94,21 @@ describe('a failed wait', () => {
     await transaction.commit();
     await eventually(async () => expect(await failedWait(broker)).not.toContain('open-transaction'));
   });
+});
+
+test('an abandoned transaction is a warning once a consumer without a group waits for it', async () => {
+  await using broker = await startBroker({ topics: { orders: 1 } });
+  const producer = await connectProducer(broker, 'checkout');
+  await (await producer.transaction()).send({ topic: 'orders', messages: values('a', 'b') });
+  await producer.disconnect();
+  const reader = await RawClient.connect(broker.port);
+  onTestFinished(() => reader.close());
+  await reader.request(FETCH, 12, { isolationLevel: 1, topics: [{ topic: 'orders', partitions: [{}] }] });
+  await eventually(async () =>
+    expect(await failedWait(broker)).toContain(
+      'warning (open-transaction): raw cannot read the 2 records from offset 0',
+    ),
+  );
 });
 
 test('assertNoFindings rejects for a rejected record until the next reset', async () => {

@@ -80,8 +80,9 @@ export class DeadMembers {
   }
 
   /**
-   * Whether the member has lost only its coordinator connection. Another application with the same client ID may be
-   * fetching its partitions too, but a process that dies closes a fetch connection at the same moment.
+   * Whether the member has lost only its coordinator connection, or is fetching again before its next heartbeat is due.
+   * Another application with the same client ID may be fetching its partitions too, but a process that dies closes a
+   * fetch connection at the same moment, and its successor joins a group before it fetches.
    */
   #isStillFetching({ started, client, endedMs }: Member, nowMs: number): boolean {
     const byPartition = this.#collectors.reads.byPartition(nowMs);
@@ -92,7 +93,11 @@ export class DeadMembers {
       })
       .filter((read) => isSameClient(read.client, client));
     const hasClosed = reads.some(({ closedMs }) => closedMs !== null && Math.abs(closedMs - endedMs!) < GRACE_MS);
-    return !hasClosed && reads.some(({ closedMs, firstMs }) => closedMs === null && firstMs < endedMs!);
+    return reads.some(
+      ({ closedMs, firstMs }) =>
+        closedMs === null &&
+        (firstMs < endedMs! ? !hasClosed : !this.#collectors.members.hasJoined(client, endedMs!, firstMs)),
+    );
   }
 
   close(): void {

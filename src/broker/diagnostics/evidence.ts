@@ -15,13 +15,15 @@ export interface Read {
   readonly skipped: number;
   /** The offset of the latest fetch. */
   offset: number;
+  /** The highest offset that it has fetched from. */
+  furthestOffset: number;
   isReadCommitted: boolean;
   /** The fetch offset of the latest response with records, or −1. */
   deliveredOffset: number;
   firstDeliveryMs: number | null;
   /** The offset that the client last went back to, how often it did, and when. */
   rewind: { readonly offset: number; readonly count: number; readonly atMs: number } | null;
-  /** A fetch below the log start offset. `wasReading` if the connection had just received the records before it. */
+  /** A fetch below the log start offset. `wasReading` if the connection had got there by reading, not by seeking back. */
   outOfRange: {
     readonly offset: number;
     readonly logStartOffset: number;
@@ -57,6 +59,8 @@ export interface Membership {
   readonly memberId: string;
   readonly client: Sender;
   readonly joinedMs: number;
+  /** Also true if its join was not seen. */
+  isStatic: boolean;
   endedMs: number | null;
   /** `replaced`: the same connection joined again with a new member ID. */
   end: 'left' | 'disconnected' | 'replaced' | null;
@@ -77,7 +81,8 @@ export interface Start {
 /** A member that lost its partitions because it was busy for too long. */
 export interface Timeout {
   readonly client: Sender;
-  readonly kind: 'poll' | 'session';
+  /** `suspected poll`: it left on time for a poll timeout and came back, as it would after `unsubscribe()`. */
+  readonly kind: 'poll' | 'suspected poll' | 'session';
   readonly timeoutMs: number;
   readonly atMs: number;
 }
@@ -182,8 +187,8 @@ export interface Evidence {
   readonly settleMs: number;
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupView[];
-  /** The partitions that this broker leads and that have an open transaction. */
-  readonly blocked: readonly PartitionView[];
+  /** The partitions that this broker leads and that have an open transaction, or a reader that deletion has overtaken. */
+  readonly troubled: readonly PartitionView[];
   readonly incidents: readonly Incident[];
   /** The samples of all brokers, for the topics that this broker has sampled. */
   readonly keys: readonly KeySample[];

@@ -28,7 +28,7 @@ const MAX_PARTITIONS = 20_000;
 /** Of subscribed topics and assigned partitions, which members can invent: how many are examined, and how many read. */
 const MAX_ENTRIES = 2 * MAX_PARTITIONS;
 const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
-const MAX_BLOCKED = 100;
+const MAX_TROUBLED = 100;
 const MAX_TYPO_SEARCHES = 20;
 
 /** What one broker knows about some topics and clients. */
@@ -106,7 +106,7 @@ export class Gatherer {
       groups: described.flatMap((group) =>
         offsets.has(group.groupId) ? [this.#viewOf(group, offsets.get(group.groupId)!, logs)] : [],
       ),
-      blocked: this.#blocked(nowMs),
+      troubled: this.#troubled(nowMs),
       incidents,
       keys: first.keys.filter(({ topic }) => sampled.has(topic)),
       bootstraps: bootstraps.filter(({ client }) => first.isComplete && !first.elsewhere.has(client.clientId)),
@@ -151,14 +151,20 @@ export class Gatherer {
     };
   }
 
-  #blocked(nowMs: number): PartitionView[] {
-    const blocked: PartitionView[] = [];
+  #troubled(nowMs: number): PartitionView[] {
+    const troubled: PartitionView[] = [];
+    const reads = this.#collectors.reads.byPartition(nowMs);
+    const overtaken = new Set<string>();
+    for (const [key, each] of reads) if (each.some(({ outOfRange }) => outOfRange?.wasReading)) overtaken.add(key);
     for (const partition of this.#ports.replicas.all()) {
-      const { isLeader, log, topicPartition } = partition;
-      if (!isLeader || log.lastStableOffset >= log.highWatermark || isInternalTopic(topicPartition.topic)) continue;
-      if (blocked.push(this.#logOf(partition, new Map(), nowMs)) === MAX_BLOCKED) break;
+      const { isLeader, log, topicId, topicPartition } = partition;
+      const isTroubled =
+        log.lastStableOffset < log.highWatermark ||
+        (overtaken.size > 0 && overtaken.has(partitionKey({ topicId, partition: topicPartition.partition })));
+      if (!isLeader || !isTroubled || isInternalTopic(topicPartition.topic)) continue;
+      if (troubled.push(this.#logOf(partition, reads, nowMs)) === MAX_TROUBLED) break;
     }
-    return blocked;
+    return troubled;
   }
 
   async #fromLeaders(topics: readonly string[], clientIds: readonly string[]) {

@@ -43,6 +43,30 @@ export function traced(observed: ObservedRequest, when: Pick<Traced, 'nodeId' | 
   };
 }
 
+/** The fields of Kafka's request log (KIP-673), without its breakdown of the time. A body that is not shown is empty. */
+export function inKafkaFormat({ api, context }: ObservedRequest, entry: Traced): object {
+  const { client, apiVersion, correlationId } = entry;
+  const { clientId, softwareName, softwareVersion } = client;
+  return {
+    isForwarded: context.isForwarded,
+    requestHeader: {
+      requestApiKey: api.request.apiKey,
+      requestApiVersion: apiVersion,
+      correlationId,
+      clientId,
+      requestApiKeyName: entry.api.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase(),
+    },
+    request: entry.request ?? '',
+    response: entry.response ?? '',
+    connection: client.connectionId,
+    totalTimeMs: entry.durationMs,
+    securityProtocol: context.securityProtocol,
+    principal: client.principal,
+    listener: client.listener,
+    clientInformation: { softwareName, softwareVersion },
+  };
+}
+
 /** Converts a message to JSON, with the size of each byte field instead of its content. Null if it is too large. */
 function decoded({ name: messageName, fields: top }: Message, version: number, message: object): object | null {
   let left = MAX_BODY_VALUES;
@@ -52,15 +76,15 @@ function decoded({ name: messageName, fields: top }: Message, version: number, m
     const json: Record<string, unknown> = {};
     for (const name in fields) {
       const field = fields[name]!;
-      if (value[name] !== undefined && inVersions(field.versions, version) && !isOmitted(name))
-        json[name] = convert(field, value[name]);
+      if (value[name] === undefined || !inVersions(field.versions, version) || isOmitted(name)) continue;
+      if (field.kind === 'records') json[`${name}SizeInBytes`] = sizeOf(value[name] ?? []);
+      else json[name] = convert(field, value[name]);
     }
     return json;
   };
   const convert = (field: Field, value: unknown): unknown => {
     if (value === null || --left < 0) return null;
-    if (field.kind === 'bytes' || field.kind === 'records')
-      return `${[value].flat().reduce((sum: number, part) => sum + Object(part).length, 0)} bytes`;
+    if (field.kind === 'bytes') return `${sizeOf(value)} bytes`;
     if (Array.isArray(value)) return value.slice(0, left + 1).map((each) => convert(field, each));
     const inner = field.fields ?? (typeof field.element === 'object' ? field.element : undefined);
     if (inner !== undefined) return struct(inner, Object(value));
@@ -68,6 +92,10 @@ function decoded({ name: messageName, fields: top }: Message, version: number, m
   };
   const json = struct(top, Object(message));
   return left < 0 ? null : json;
+}
+
+function sizeOf(parts: unknown): number {
+  return [parts].flat().reduce((sum: number, part) => sum + Object(part).length, 0);
 }
 
 export function matches(request: RequestSummary, { clientId, topic, groupId, api, skipsIdle }: TraceFilter): boolean {

@@ -5,7 +5,7 @@ import type { Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';
 import type { DiagnosticsPorts } from './ports.ts';
-import { matches, TraceLog, traced } from './trace.ts';
+import { inKafkaFormat, matches, TraceLog, traced } from './trace.ts';
 
 const REQUEST_LOGGER = 'kafka.request.logger';
 /** Recording stops, and the trace is discarded, this long after it was last read. */
@@ -54,7 +54,8 @@ export class Tracer {
     const durationMs = Math.round(10 * (nowMs - (this.#receivedMs.get(observed) ?? nowMs))) / 10;
     const request = traced(observed, { nodeId: config.nodeId, timestampMs: clock.now(), durationMs });
     if (isWanted) this.#log.add(request);
-    if (this.#isLogging) this.#logger.debug({}, `Completed request:${JSON.stringify(request)}`);
+    if (this.#isLogging)
+      this.#logger.debug({}, `Completed request:${JSON.stringify(inKafkaFormat(observed, request))}`);
   }
 
   #isLeased(observed: ObservedRequest, nowMs: number): boolean {

@@ -18,7 +18,7 @@ const shop: Sender = { clientId: 'shop', host: 'localhost', library: 'Java 4.4.0
 const ORDERS = { topic: 'orders', partition: 0 };
 
 const membership = (changes: Partial<E.Membership> = {}): E.Membership => {
-  return { memberId: 'm', client: billing, joinedMs: ago(30), endedMs: null, end: null, ...changes };
+  return { memberId: 'm', client: billing, joinedMs: ago(30), isStatic: false, endedMs: null, end: null, ...changes };
 };
 const member = (changes: Partial<E.MemberView> = {}): E.MemberView => {
   return { memberId: 'm', client: billing, topics: ['orders'], partitions: [ORDERS], ...changes };
@@ -29,6 +29,7 @@ const read = (changes: Partial<E.Read> = {}): E.Read => ({
   firstMs: ago(30),
   skipped: 0,
   offset: 10,
+  furthestOffset: 10,
   isReadCommitted: true,
   deliveredOffset: 0,
   firstDeliveryMs: ago(30),
@@ -76,7 +77,7 @@ function findings({ group, history, committed = 10, start, log, ...rest }: Chang
     nowMs: NOW,
     settleMs: 5000,
     groups: [view],
-    blocked: [],
+    troubled: [],
     incidents: [],
     keys: [],
     bootstraps: [],
@@ -103,13 +104,27 @@ const blocked = (isConnected: boolean, seconds = 6, changes: Partial<E.Read> = {
     reads: [read(changes)],
   },
 });
-const timeout = (seconds: number) => ({ client: billing, kind: 'poll', timeoutMs: 6000, atMs: ago(seconds) }) as const;
-const visits = (stepSeconds: number, stayer = membership()) => ({
+/** A partition that no group reads. */
+const withoutGroup = ({ log }: Changes): Changes => {
+  const view = {
+    logStartOffset: 0,
+    lastStableOffset: 10,
+    highWatermark: 10,
+    isTransactional: false,
+    transaction: null,
+  };
+  return { groups: [], troubled: [{ ...ORDERS, ...view, reads: [], ...log }] };
+};
+const timeout = (seconds: number, kind: E.Timeout['kind'] = 'poll', client = billing): E.Timeout => {
+  return { client, kind, timeoutMs: 6000, atMs: ago(seconds) };
+};
+const visits = (stepSeconds: number, stayer = membership(), isStatic = false) => ({
   memberships: [
     stayer,
     ...[0, 1, 2, 3].map((i) =>
       membership({
         client: shop,
+        isStatic,
         joinedMs: ago(20 - i * stepSeconds),
         endedMs: ago(18 - i * stepSeconds),
         end: 'left',
@@ -121,9 +136,9 @@ const retrying = (count: number, client = billing) => ({
   reads: [read({ client, rewind: { offset: 2, count, atMs: NOW } })],
 });
 const fourRuns = { reads: [0, 1, 2, 3].map(() => read({ firstOffset: 2, offset: 2, closedMs: ago(1) })) };
-const deleted = (offset: number) => ({
+const deleted = (offset: number, wasReading = false) => ({
   logStartOffset: 9,
-  reads: [read({ outOfRange: { offset, logStartOffset: 9, wasReading: false, atMs: ago(1) } })],
+  reads: [read({ outOfRange: { offset, logStartOffset: 9, wasReading, atMs: ago(1) } })],
 });
 const sample = (client: Sender, partitioners: E.KeySample['partitioners'], partition: number, isSpreading = false) => {
   const keys = [[42, partition, 0] as const];
@@ -167,6 +182,23 @@ const MISTAKES: [string, Changes, string][] = [
   ],
   ['an abandoned transaction', blocked(false), 'warning open-transaction'],
   ['a long transaction', blocked(true), 'note open-transaction'],
+  [
+    'an abandoned transaction in front of a manual assignment',
+    withoutGroup(blocked(false)),
+    'warning open-transaction',
+  ],
+  [
+    'an abandoned transaction that nobody waits for',
+    withoutGroup(blocked(false, 6, { closedMs: ago(1) })),
+    'note open-transaction',
+  ],
+  ['a member that may have unsubscribed', { history: { timeout: timeout(1, 'suspected poll') } }, 'note slow-handler'],
+  ['missed heartbeats of a background thread', { history: { timeout: timeout(1, 'session') } }, 'note slow-handler'],
+  [
+    'missed heartbeats of kafkajs',
+    { history: { timeout: timeout(1, 'session', { ...billing, family: 'kafkajs' }) } },
+    'warning slow-handler',
+  ],
   ['a poll timeout', { history: { timeout: timeout(1) } }, 'warning slow-handler'],
   [
     'repeats that a poll timeout explains',
@@ -181,12 +213,18 @@ const MISTAKES: [string, Changes, string][] = [
   ],
   ['endless retries', { committed: 2, log: retrying(4) }, 'warning poison-pill'],
   [
-    'a crash loop',
+    'a crash loop, or four hot reloads',
     { committed: 2, start: { offset: 2, restarts: 3, atMs: NOW }, log: fourRuns },
-    'warning poison-pill',
+    'note poison-pill',
   ],
   ['no commit', { committed: null }, 'note never-commits'],
   ['a skip over deleted records', { start: { offset: 2 }, log: deleted(2) }, 'warning deleted-before-read'],
+  [
+    'a skip by one of two readers with the same client ID',
+    { log: { logStartOffset: 9, reads: [read(), ...deleted(2, true).reads] } },
+    'note deleted-before-read',
+  ],
+  ['a skip by a manual assignment', withoutGroup({ log: deleted(2, true) }), 'note deleted-before-read'],
   [
     'a stopped group behind the log start',
     { group: { members: [] }, committed: 2, log: { logStartOffset: 9 } },
@@ -208,6 +246,11 @@ const MISTAKES: [string, Changes, string][] = [
   [
     'fast single commits',
     { history: { singleCommits: { client: billing, perSecond: 200, atMs: NOW } } },
+    'note commit-per-record',
+  ],
+  [
+    'single commits that hold a group back',
+    { history: { singleCommits: { client: billing, perSecond: 10, atMs: NOW } }, log: { highWatermark: 1000 } },
     'note commit-per-record',
   ],
   [
@@ -238,6 +281,7 @@ test.each<[string, Changes]>([
   ['a consumer that has not reached the transaction', blocked(false, 6, { offset: 5 })],
   ['a poll timeout long ago', { history: { timeout: timeout(100) } }],
   ['a rolling restart', { history: visits(3, membership({ joinedMs: ago(5) })) }],
+  ['restarts of a static member', { history: visits(3, membership(), true) }],
   ['instances that start and stop together', { history: visits(0) }],
   ['three retries', { committed: 2, log: retrying(3) }],
   ['retries that have ended', { committed: 3, log: retrying(9) }],

@@ -46,6 +46,11 @@ function produce(client: RawClient, name: string, value: string, clientId = 'sho
   );
 }
 
+function fetchOrders(client: RawClient, fetchOffset: number) {
+  const topics = [{ topic: 'orders', partitions: [{ fetchOffset, partitionMaxBytes: 1 }] }];
+  return client.request(apis.fetch, 12, { topics });
+}
+
 /** Starts a classic group with one member. The coordinator validates neither its topics nor its partitions. */
 async function form(client: RawClient, groupId: string, topics: string[], partitions: TopicPartition[] = []) {
   await client.request(apis.findCoordinator, 3, { key: groupId });
@@ -116,7 +121,7 @@ describe('a trace', () => {
       ...['Produce true', 'Fetch true'],
       ...['SaslAuthenticate false', 'IncrementalAlterConfigs false', 'CreateTopics false'],
     ]);
-    expect(requests[0]!.request).toMatchObject({ topicData: [{ partitionData: [{ records: '83 bytes' }] }] });
+    expect(requests[0]!.request).toMatchObject({ topicData: [{ partitionData: [{ recordsSizeInBytes: 83 }] }] });
     for (const form of [secret, [...Buffer.from(secret)].join()]) expect(JSON.stringify(requests)).not.toContain(form);
   });
 
@@ -150,8 +155,7 @@ describe('a trace', () => {
 
   test('is logged by kafka.request.logger at DEBUG, but not because the root logger is', async () => {
     const { client, lines } = await start({ 'samsa.log.level': 'debug' });
-    const logged = () =>
-      lines.filter((line) => line.includes('Completed request:') && line.includes('"api":"Produce"'));
+    const logged = () => lines.filter((line) => line.includes('Completed request:') && line.includes('PRODUCE'));
     await produce(client, 'orders', 'a');
     expect(logged()).toEqual([]);
     const configs = [{ name: 'kafka.request.logger', value: 'DEBUG' }];
@@ -159,7 +163,20 @@ describe('a trace', () => {
       resources: [{ resourceType: 8, resourceName: '1', configs }],
     });
     await produce(client, 'orders', 'b');
-    expect(logged()).toHaveLength(1);
+    // The names are those of Kafka's RequestConvertToJson.
+    expect(logged().map((line) => JSON.parse(line.slice(line.indexOf('{'), line.lastIndexOf('}') + 1)))).toMatchObject([
+      {
+        isForwarded: false,
+        requestHeader: { requestApiKey: 0, requestApiVersion: 9, clientId: 'shop', requestApiKeyName: 'PRODUCE' },
+        request: { acks: 1, topicData: [{ name: 'orders', partitionData: [{ index: 0, recordsSizeInBytes: 69 }] }] },
+        response: { responses: [{ partitionResponses: [{ baseOffset: 1 }] }] },
+        totalTimeMs: 0,
+        securityProtocol: 'PLAINTEXT',
+        principal: 'User:ANONYMOUS',
+        listener: 'PLAINTEXT',
+        clientInformation: { softwareName: 'unknown', softwareVersion: 'unknown' },
+      },
+    ]);
   });
 });
 
@@ -195,6 +212,8 @@ describe('a member whose connection has closed', () => {
     const joining = join(first, groupInstanceId);
     const { memberId, generationId } = await joining;
     await first.request(apis.syncGroup, 2, { groupId: 'g', memberId, generationId });
+    await first.request(apis.offsetFetch, 5, { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] });
+    await fetchOrders(first, 0);
     const connections = () => test.broker.diagnostics.clients().find(({ clientId }) => clientId === 'raw')?.connections;
     first.close();
     await eventually(() => expect(connections()).toBe(1));
@@ -238,6 +257,23 @@ describe('a member whose connection has closed', () => {
     expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
 
+  test('stays if it is fetching again, although its next heartbeat is not due yet', async () => {
+    const { clock, connect, heartbeatAfterJoin } = await abandoned(ON);
+    await clock.advance(100);
+    await fetchOrders(await connect(), 0);
+    await clock.advance(2000);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
+  });
+
+  test("is removed if the fetches are those of its successor's other group", async () => {
+    const { clock, connect, heartbeatAfterJoin } = await abandoned(ON);
+    await clock.advance(2000);
+    const successor = await connect();
+    await form(successor, 'other', ['orders']);
+    await fetchOrders(successor, 0);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
+  });
+
   test.each([
     ['by default', {}, null],
     ['if it is static', ON, 'instance-1'],
@@ -278,10 +314,7 @@ test('records that are deleted count as missed only if the consumer had not gone
   const { client, broker, admin } = await start();
   const groupId = 'billing';
   const topics = [{ name: 'orders', partitionIndexes: [0] }];
-  const fetchFrom = (fetchOffset: number) =>
-    client.request(apis.fetch, 12, {
-      topics: [{ topic: 'orders', partitions: [{ fetchOffset, partitionMaxBytes: 1 }] }],
-    });
+  const fetchFrom = (offset: number) => fetchOrders(client, offset);
   const deleteUpTo = (offset: number) =>
     admin.request(apis.deleteRecords, 2, { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset }] }] });
   const losses = async () => (await broker.diagnostics.findings()).filter(({ code }) => code === 'deleted-before-read');
@@ -297,4 +330,49 @@ test('records that are deleted count as missed only if the consumer had not gone
   await deleteUpTo(7);
   await fetchFrom(4);
   expect(await losses()).toMatchObject([{ status: 'warning', text: expect.stringContaining('offsets 4 to 6') }]);
+});
+
+test('a reader without a group misses deleted records, unless it has gone back into a batch that it had received', async () => {
+  const { client, connect, broker, admin } = await start();
+  const records = buildBatch(Array.from({ length: 8 }, () => ({ key: null, value: null, timestamp: 0 })));
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+  for (let i = 0; i < 2; i++) await client.request(apis.produce, 9, { acks: 1, topicData });
+  const slow = await connect();
+  await fetchOrders(slow, 0);
+  for (const offset of [0, 8, 16]) await fetchOrders(client, offset);
+  const partitions = [{ partitionIndex: 0, offset: 16 }];
+  await admin.request(apis.deleteRecords, 2, { topics: [{ name: 'orders', partitions }] });
+  await fetchOrders(client, 10);
+  expect(await broker.diagnostics.findings()).toEqual([]);
+  await fetchOrders(slow, 8);
+  expect(await broker.diagnostics.findings()).toMatchObject([
+    { status: 'note', text: expect.stringContaining('raw has missed 8 records of orders-0 (offsets 8 to 15)') },
+  ]);
+});
+
+test.each([
+  ['a warning if it then commits', true, 'warning'],
+  ['a note if it only joins again, as after unsubscribe()', false, 'note'],
+])('a member that leaves after its poll interval is %s', async (_, commits, status) => {
+  const { client, broker, clock } = await start();
+  const groupId = 'billing';
+  const join = () =>
+    client.request(apis.joinGroup, 3, {
+      groupId,
+      sessionTimeoutMs: 45_000,
+      rebalanceTimeoutMs: 20_000,
+      protocolType: 'consumer',
+      protocols: [{ name: 'range', metadata: writeSubscription(['orders']) }],
+    });
+  await client.request(apis.findCoordinator, 3, { key: groupId });
+  const { memberId, generationId } = await join();
+  await client.request(apis.syncGroup, 2, { groupId, memberId, generationId });
+  await clock.advance(20_000);
+  await client.request(apis.leaveGroup, 1, { groupId, memberId });
+  expect(await broker.diagnostics.findings()).toEqual([]);
+  const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
+  if (commits)
+    await client.request(apis.offsetCommit, 7, { groupId, memberId, generationIdOrMemberEpoch: generationId, topics });
+  await join();
+  expect(await broker.diagnostics.findings()).toMatchObject([{ code: 'slow-handler', status }]);
 });

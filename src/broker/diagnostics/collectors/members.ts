@@ -17,7 +17,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { javaStringHash } from '../../../common/collections/java-hash.ts';
 import type { ExchangeOf, ObservedRequest } from '../../dispatch/observation.ts';
 import type { GroupHistory, Membership, Start } from '../evidence.ts';
-import { recognizeKafkajs } from '../libraries.ts';
+import { isSameClient, recognizeKafkajs, type Sender } from '../libraries.ts';
 import type { Link } from './clients.ts';
 import { MAX_NAME_CHARS, recent } from './recent.ts';
 
@@ -42,7 +42,6 @@ export interface Member extends Membership {
   readonly group: TrackedGroup;
   /** Null once the connection has closed. */
   link: Link | null;
-  isStatic: boolean;
   /** Null if unknown, as after a coordinator failover. */
   sessionTimeoutMs: number | null;
   pollIntervalMs: number | null;
@@ -51,7 +50,7 @@ export interface Member extends Membership {
   silenceMs: number;
   /** When it last joined, was assigned a partition, or committed a new offset. */
   progressMs: number;
-  /** Set when it leaves one poll interval after its last progress. If it carries on, its poll timer made it leave. */
+  /** Set when it leaves one poll interval after its last progress. If it carries on, its poll timer may have made it leave. */
   isPollSuspect: boolean;
   /** Some of the partitions that it was last assigned. */
   started: readonly TopicPartition[];
@@ -79,6 +78,15 @@ export class MemberCollector {
     return this.#groups.peek(groupId);
   }
 
+  /** Whether a client has joined any group between two times. */
+  hasJoined(client: Sender, afterMs: number, untilMs: number): boolean {
+    return [...this.#groups.values()].some(({ members }) =>
+      [...members.values()].some(
+        (member) => member.joinedMs > afterMs && member.joinedMs <= untilMs && isSameClient(member.client, client),
+      ),
+    );
+  }
+
   start(groupId: string, partition: TopicPartition): Start | undefined {
     return this.#starts.peek(startKey(groupId, partition));
   }
@@ -97,7 +105,7 @@ export class MemberCollector {
     const own = this.#ofLink.get(link)?.get(groupId);
     if (own !== undefined) {
       own.lastRequestMs = nowMs;
-      if (error === 'UNKNOWN_MEMBER_ID') this.#wasRemoved(own, nowMs);
+      if (error === 'UNKNOWN_MEMBER_ID') this.#wasRemoved(own, nowMs, observed.is(OFFSET_COMMIT));
     }
     const accept = (): Member | undefined =>
       memberId === null || !ACCEPTED.has(error) ? undefined : this.#accept(groupId, memberId, link, nowMs);
@@ -141,7 +149,7 @@ export class MemberCollector {
       group.changedMs = nowMs;
     }
     if (previous !== undefined && previous !== member) {
-      this.#wasRemoved(previous, nowMs);
+      this.#wasRemoved(previous, nowMs, false);
       this.#end(previous, 'replaced', nowMs);
     }
     member.link = link;
@@ -188,10 +196,14 @@ export class MemberCollector {
     member.isPollSuspect = reason === null && client.family !== 'kafkajs' && hasLivedLongEnough && isOnTime;
   }
 
-  /** The client is still running, although it is no longer this member. */
-  #wasRemoved(member: Member, atMs: number): void {
+  /**
+   * The client is still running, although it is no longer this member.
+   * @param isCommitting whether it is committing, and so was still processing records
+   */
+  #wasRemoved(member: Member, atMs: number, isCommitting: boolean): void {
     const { group, client, sessionTimeoutMs } = member;
-    if (member.isPollSuspect) group.timeout = { client, kind: 'poll', timeoutMs: member.pollIntervalMs!, atMs };
+    const kind = isCommitting ? 'poll' : 'suspected poll';
+    if (member.isPollSuspect) group.timeout = { client, kind, timeoutMs: member.pollIntervalMs!, atMs };
     else if (member.end === null && sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs)
       group.timeout = { client, kind: 'session', timeoutMs: sessionTimeoutMs, atMs };
     member.isPollSuspect = false;
@@ -291,7 +303,7 @@ function newMember(group: TrackedGroup, memberId: string, link: Link, nowMs: num
     joinedMs: nowMs,
     endedMs: null,
     end: null,
-    // A member whose join was not seen counts as static, so that it is never removed early.
+    // A member whose join was not seen counts as static, so that it is never removed early or blamed.
     isStatic: true,
     sessionTimeoutMs: null,
     pollIntervalMs: null,

@@ -51,6 +51,7 @@ export class ReadCollector {
         const read = reads?.get(partition) ?? this.#begin(link, topic, partition, fetchOffset, nowMs);
         if (read === undefined) continue;
         read.offset = fetchOffset;
+        if (fetchOffset > read.furthestOffset) read.furthestOffset = fetchOffset;
         read.isReadCommitted = isReadCommitted;
       }
     }
@@ -83,6 +84,7 @@ export class ReadCollector {
       firstMs: nowMs,
       skipped: isAtLatest ? Math.max(0, offset - log.logStartOffset) : 0,
       offset,
+      furthestOffset: offset,
       isReadCommitted: false,
       deliveredOffset: -1,
       firstDeliveryMs: null,
@@ -102,7 +104,8 @@ export class ReadCollector {
     const logStartOffset = this.#ports.replicas.find(topic.name, partition)?.log.logStartOffset ?? 0;
     if (read.offset >= logStartOffset) return;
     // A consumer that seeks back to deleted records has not missed them.
-    const wasReading = read.firstDeliveryMs !== null && read.offset > read.deliveredOffset;
+    const wasReading =
+      read.firstDeliveryMs !== null && read.offset > read.deliveredOffset && read.offset === read.furthestOffset;
     read.outOfRange = { offset: read.offset, logStartOffset, wasReading, atMs };
   }
 

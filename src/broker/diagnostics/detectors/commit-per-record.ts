@@ -2,14 +2,23 @@ import { nameOf, termsOf } from '../libraries.ts';
 import { type Detector, found } from './detector.ts';
 
 const MIN_PER_SECOND = 40;
+/** On a slow link, commits keep the rate low, and the group falls behind instead. */
+const MIN_PER_SECOND_IF_BEHIND = 5;
+const BEHIND_SECONDS = 60;
 const CURRENT_MS = 30_000;
 
 /** A group commits after each record, at a rate where that limits its throughput. It does minimize duplicates. */
 export const commitPerRecord: Detector = ({ groups, nowMs }) =>
-  groups.flatMap(({ groupId, history: { singleCommits } }) => {
+  groups.flatMap(({ groupId, partitions, history: { singleCommits } }) => {
     if (singleCommits === null) return [];
     const { client, perSecond, atMs } = singleCommits;
-    if (perSecond < MIN_PER_SECOND || nowMs - atMs > CURRENT_MS) return [];
+    const lag = partitions.reduce(
+      (sum, { committed, owner, log }) =>
+        sum + (owner && log && committed !== null ? log.highWatermark - committed : 0),
+      0,
+    );
+    const isBehind = lag > perSecond * BEHIND_SECONDS;
+    if (perSecond < (isBehind ? MIN_PER_SECOND_IF_BEHIND : MIN_PER_SECOND) || nowMs - atMs > CURRENT_MS) return [];
     return found(client, {
       code: 'commit-per-record',
       status: 'note',

@@ -1,35 +1,43 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import type { Evidence, PartitionView } from '../evidence.ts';
+import type { Evidence, PartitionView, Read } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
 import { count, type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
 
 /**
  * An open transaction hides records from `read_committed` consumers. Some producers, such as Flink, keep transactions
- * open for minutes, so it is a warning only if the producer is gone and a group is waiting.
+ * open for minutes, so it is a warning only if the producer is gone and a consumer is waiting.
  */
 export const openTransaction: Detector = (evidence) => [
   ...evidence.groups.flatMap(({ groupId, partitions }) =>
     partitions.flatMap((partition) => {
       const { log, owner, committed } = partition;
       if (log === undefined || owner === undefined || (committed ?? 0) > log.lastStableOffset) return [];
-      const isWaiting = ownerReads(partition).some(
-        ({ isReadCommitted, offset }) => isReadCommitted && offset >= log.lastStableOffset,
-      );
-      return isWaiting ? describe(log, evidence, { groupId, client: owner.client }) : [];
+      return ownerReads(partition).some((read) => isWaiting(read, log))
+        ? describe(log, evidence, { groupId, client: owner.client })
+        : [];
     }),
   ),
-  ...evidence.blocked.flatMap((log) => describe(log, evidence)),
+  // This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept.
+  ...evidence.troubled.flatMap((log) => {
+    const client = log.reads.find((read) => isWaiting(read, log))?.client;
+    return describe(log, evidence, client && { groupId: null, client });
+  }),
 ];
+
+function isWaiting({ isReadCommitted, offset, closedMs }: Read, { lastStableOffset }: PartitionView): boolean {
+  return isReadCommitted && closedMs === null && offset >= lastStableOffset;
+}
 
 function describe(
   log: PartitionView,
   { nowMs, settleMs }: Evidence,
-  reader?: { readonly groupId: string; readonly client: Sender },
+  reader?: { readonly groupId: string | null; readonly client: Sender },
 ): Found[] {
   const { topic, partition, transaction, lastStableOffset: offset, highWatermark } = log;
   if (transaction === null || nowMs - transaction.sinceMs < settleMs) return [];
   const { producer } = transaction;
-  const who = reader === undefined ? 'read_committed consumers' : `${nameOf(reader.client)} in group ${reader.groupId}`;
+  const inGroup = reader?.groupId ? ` in group ${reader.groupId}` : '';
+  const who = reader === undefined ? 'read_committed consumers' : `${nameOf(reader.client)}${inGroup}`;
   const whose =
     producer === null ? 'a transaction' : `the transaction ${producer.transactionalId} of ${nameOf(producer.client)}`;
   const isAbandoned = producer?.isConnected === false;

@@ -7,26 +7,30 @@ import { type Detector, found, memberReads, showRecord } from './detector.ts';
 const MIN_RETRIES = 4;
 const MIN_RESTARTS = 3;
 
-/** A group receives one offset again and again without getting past it, by retrying or by restarting. */
+/**
+ * A group receives one offset again and again without getting past it, by retrying or by restarting. A crash looks like
+ * a hot reload, so restarts are a note.
+ */
 export const poisonPill: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) =>
     group.partitions.flatMap((partition) => {
       const { start, committed } = partition;
       if (start === undefined) return [];
       const reads = memberReads(group, partition);
-      const stuck = retried(reads, start, nowMs) ?? restarted(reads, start, partition, nowMs);
+      const retries = retried(reads, start, nowMs);
+      const stuck = retries ?? restarted(reads, start, partition, nowMs);
       if (stuck === undefined || (committed ?? -1) > stuck.offset) return [];
       const { offset, times } = stuck;
       const { client } = start.member;
       return found(client, {
         code: 'poison-pill',
-        status: 'warning',
+        status: retries === undefined ? 'note' : 'warning',
         groupId: group.groupId,
         topic: partition.topic,
         partition: partition.partition,
         offset,
-        text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it.`,
-        advice: `This record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
+        text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it${retries === undefined ? ', and has restarted in between' : ''}.`,
+        advice: `${retries === undefined ? 'Unless you restarted it, this' : 'This'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
       });
     }),
   );

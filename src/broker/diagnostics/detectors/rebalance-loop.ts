@@ -38,9 +38,14 @@ function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {
     (min, { end, joinedMs }) => (end === null ? Math.min(min, joinedMs) : min),
     Number.POSITIVE_INFINITY,
   );
+  // A static member restarts without a rebalance.
   const short = memberships.filter(
-    ({ joinedMs, endedMs }) =>
-      endedMs !== null && joinedMs > stayedSinceMs && endedMs - joinedMs < SHORT_LIFE_MS && nowMs - endedMs < WINDOW_MS,
+    ({ joinedMs, endedMs, isStatic }) =>
+      !isStatic &&
+      endedMs !== null &&
+      joinedMs > stayedSinceMs &&
+      endedMs - joinedMs < SHORT_LIFE_MS &&
+      nowMs - endedMs < WINDOW_MS,
   );
   // Instances that came and went together were one scaling event.
   const consecutive = short

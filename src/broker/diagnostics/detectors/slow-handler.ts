@@ -2,22 +2,34 @@ import { RECENT_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detector, found, seconds } from './detector.ts';
 
-/** A member has lost its partitions although its process kept running. */
+/**
+ * A member has lost its partitions although its process kept running. Only kafkajs sends heartbeats between calls of the
+ * handler. Other clients miss them when the process or the network stalls, which need not be the application's fault.
+ */
 export const slowHandler: Detector = ({ groups, nowMs }) =>
   groups.flatMap(({ groupId, history: { timeout } }) => {
     // If the handler stays slow, it takes another timeout until it happens again.
     if (timeout === null || nowMs - timeout.atMs > timeout.timeoutMs + RECENT_MS) return [];
     const { client, kind, timeoutMs } = timeout;
     const terms = termsOf(client);
-    const cause =
-      kind === 'poll'
-        ? `did not poll within max.poll.interval.ms (${seconds(timeoutMs)})`
-        : `sent no heartbeat within its session timeout (${seconds(timeoutMs)})`;
+    const interval = `max.poll.interval.ms (${seconds(timeoutMs)})`;
+    const isHandler = kind === 'poll' || (kind === 'session' && client.family === 'kafkajs');
+    const { cause, advice } = {
+      poll: { cause: `did not poll within ${interval}`, advice: `The handler is too slow. ${terms.slowHandler}.` },
+      'suspected poll': {
+        cause: `left after making no progress for ${interval}`,
+        advice: `Unless it unsubscribed, the handler is too slow. ${terms.slowHandler}.`,
+      },
+      session: {
+        cause: `sent no heartbeat within its session timeout (${seconds(timeoutMs)})`,
+        advice: `${isHandler ? 'The handler is probably too slow. ' : ''}${terms.missedHeartbeats}.`,
+      },
+    }[kind];
     return found(client, {
       code: 'slow-handler',
-      status: 'warning',
+      status: isHandler ? 'warning' : 'note',
       groupId,
       text: `${nameOf(client)} lost its partitions in group ${groupId}, because it ${cause}. Records that it had not committed are delivered again.`,
-      advice: `The handler is probably too slow. ${kind === 'poll' ? terms.slowHandler : terms.missedHeartbeats}.`,
+      advice,
     });
   });
