@@ -435,6 +435,16 @@ export const suites = {
     programs: ['karapace/karapace.mjs'],
     needs: 'KARAPACE_PYTHON',
   },
+  'console-findings': {
+    does: 'the console shows why a group is stuck, the connected clients, and a trace',
+    tier: 'nightly',
+    programs: ['console/findings.mjs'],
+  },
+  'findings-applications': {
+    does: "the clients' own suites, Kafka's tools, Streams and Connect cause no warning that is not true; `-- SUITE …`",
+    tier: 'nightly',
+    programs: ['findings/applications.mjs'],
+  },
   'findings-rolling': {
     does: 'correct clients cause no warning in 30 minutes of rolling restarts of themselves and the brokers; `-- --minutes N`',
     tier: 'nightly',

@@ -236,39 +236,50 @@ async function runRestart(library, protocol, broker) {
   const options = { id: name, commit: 'record', address: broker.addresses.MAPPED };
   const memberIds = async () => (await broker.http(`/groups/${name}`)).members.map(({ member }) => member);
   const removals = () => broker.logged().filter(({ msg }) => msg.includes(`without leaving group ${name}`));
-  let consumer;
   await check(`${library} (${protocol}): a consumer that only reconnects keeps its partitions`, async () => {
     await first.topic();
-    await first.seed(['a']);
-    consumer = first.consume(options);
-    await consumer.when('record');
-    const before = await memberIds();
+    const consumer = first.consume(options);
+    const receive = async () => {
+      const before = consumer.count('record');
+      await first.seed(['a']);
+      await consumer.when('record', before + 1);
+    };
+    await receive();
+    const [member] = await memberIds();
     broker.proxy.cut();
-    await sleep(3000);
-    await first.seed(['b']);
-    await consumer.when('record', 2);
+    await receive();
+    // Only a join can cause a removal. This one also loads the successor's code, so that the time below is the broker's.
+    const visitor = second.consume({ id: `${name}-visitor` });
+    await first.stable(2);
+    await visitor.stop();
+    await first.stable(1);
+    await receive();
     assert.deepEqual(removals(), []);
     // kafkajs restarts its consumer after some connection errors.
-    if (library !== 'kafkajs') assert.deepEqual(await memberIds(), before);
+    if (library !== 'kafkajs') assert.deepEqual(await memberIds(), [member]);
   });
-  await check(
-    `${library} (${protocol}): after kill -9, the successor does not wait for the session timeout`,
-    async () => {
-      // Load the successor's code first, so that the time below is the broker's.
-      const warming = second.consume({ id: 'warm-up', group: `warm-up.${protocol}` });
-      await warming.when('record');
-      await warming.stop();
-      // Let the first consumer send a heartbeat on its new connection.
-      await sleep(3500);
-      await processes[0].kill();
-      await second.seed(['c']);
-      const startMs = performance.now();
-      await second.consume(options).when('record');
-      const took = secondsSince(startMs);
-      await until('the log line', () => removals().length > 0, 5000);
-      return `first record after ${took}: ${removals().at(-1).msg}`;
-    },
+  const succeed = async (predecessor, startSuccessor) => {
+    const before = removals().length;
+    await predecessor.kill();
+    await first.seed(['b']);
+    const killedMs = performance.now();
+    const successor = await startSuccessor();
+    const startMs = performance.now();
+    await successor.consume(options).when('record');
+    const took = `${secondsSince(startMs)} after the consumer was created, ${secondsSince(killedMs)} after the kill`;
+    await until('the log line', () => removals().length > before, WAIT_MS / 4);
+    return `first record ${took}: ${removals().at(-1).msg}`;
+  };
+  await check(`${library} (${protocol}): after kill -9, the successor does not wait for the session timeout`, () =>
+    succeed(processes[0], () => second),
   );
+  if (!flags.short)
+    await check(`${library} (${protocol}): nor does a successor in a new process`, () =>
+      succeed(processes[1], async () => {
+        processes.push(await startActors(library));
+        return contextOf(broker, { [library]: processes[2] }, { name, library, protocol });
+      }),
+    );
   await Promise.all(processes.map((actors) => actors.kill()));
 }
 

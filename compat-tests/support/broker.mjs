@@ -1,6 +1,6 @@
 /** A Samsa broker in a child process, on a free port, with a temporary data directory. */
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const limitMs = 15_000;
 
 /**
  * Starts the built broker with the given Node. Returns its address, its log and a stop function. Startup and shutdown
- * time out.
+ * time out. With `COMPAT_FINDINGS=file`, the broker examines its clients, and its findings are appended to that file.
  * @param home the result of an earlier call, to reuse its port, its data or both
  * @param nodeArgs Node options
  * @param under the parent of the temporary data directory
@@ -37,6 +37,8 @@ export async function startSamsa({
   const port = home?.port ?? (await freePort());
   // Disable retention. The test records have timestamps from 2023, so retention would delete them during a run.
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, 'log.retention.ms=-1', ...more];
+  const { COMPAT_FINDINGS } = process.env;
+  if (COMPAT_FINDINGS !== undefined) settings.push('samsa.diagnostics=full');
   const main = join(checkout, 'dist', 'cli', 'main.js');
   const args = [...nodeArgs, main, 'start', ...settings.flatMap((setting) => ['--set', setting])];
   const child = spawn(node, args, { cwd: data, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -45,6 +47,15 @@ export async function startSamsa({
   child.stderr.on('data', (chunk) => output.push(chunk));
   const exited = new Promise((resolve) => child.once('exit', (code, signal) => resolve({ code, signal })));
   const log = () => Buffer.concat(output).toString();
+  if (COMPAT_FINDINGS !== undefined)
+    child.once('exit', () =>
+      appendFileSync(
+        COMPAT_FINDINGS,
+        log()
+          .match(/^\{.*"samsa\.findings".*\n/gm)
+          ?.join('') ?? '',
+      ),
+    );
 
   signal?.addEventListener('abort', () => child.kill('SIGKILL'));
 

@@ -1,0 +1,45 @@
+/**
+ * Runs the suites of real applications on brokers that log their findings. Each warning must be about a mistake that the
+ * suite makes on purpose. Arguments select suites.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { step } from '../support/scenarios.mjs';
+import { folder } from '../support/tools.mjs';
+
+const CLIENTS = ['kafkajs', 'librdkafka', 'java', 'franz-go', 'sarama', 'kafka-python', 'aiokafka', 'platformatic'];
+/** `env` shortens a suite, and `deliberate` matches the warnings that are true. Seed 1 of Streams uses one broker. */
+const RUNS = {
+  ...Object.fromEntries(CLIENTS.map((suite) => [suite, { suite, deliberate: [] }])),
+  tools: { suite: 'tools', deliberate: [] },
+  streams: { suite: 'streams', env: { SEEDS: '1', CLASSIC_SEEDS: '0', KILLS: '2' }, deliberate: [] },
+  'streams-classic': { suite: 'streams', env: { SEEDS: '0', CLASSIC_SEEDS: '1', KILLS: '2' }, deliberate: [] },
+  connect: { suite: 'connect', deliberate: [] },
+};
+
+const directory = mkdtempSync(join(tmpdir(), 'samsa-findings-'));
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(RUNS)) {
+  const { suite, env, deliberate } = RUNS[name];
+  await step(`${name} causes no warning that is not true`, () => {
+    const file = join(directory, name);
+    const { status, stdout } = spawnSync(process.execPath, [folder('run.mjs'), suite], {
+      env: { ...process.env, ...env, COMPAT_FINDINGS: file },
+      encoding: 'utf8',
+      maxBuffer: Number.POSITIVE_INFINITY,
+    });
+    const logged = (readFileSync(file, 'utf8').match(/.+/g) ?? []).map((line) => JSON.parse(line));
+    for (const { level, code, msg } of logged) console.log(`# ${name}: ${level} ${code}: ${msg}`);
+    const warnings = logged.filter(({ level }) => level !== 'info').map(({ msg }) => msg);
+    assert.deepEqual(
+      warnings.filter((warning) => !deliberate.some((pattern) => pattern.test(warning))),
+      [],
+    );
+    assert.equal(status, 0, stdout.match(/^not ok .*/gm)?.join('\n'));
+  }).catch(() => {
+    process.exitCode = 1;
+  });
+}
+rmSync(directory, { recursive: true });
