@@ -16,8 +16,9 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ConfigEntry } from '../config/describe.ts';
 import type { ObservedRequest, RequestObserver } from '../dispatch/observation.ts';
 import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
-import { isLocal, senderOf } from './collectors/clients.ts';
+import { isLocal, type Link, senderOf } from './collectors/clients.ts';
 import { Collectors } from './collectors/collectors.ts';
+import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
 import type { Found } from './detectors/detector.ts';
@@ -84,7 +85,10 @@ export class Diagnostics implements RequestObserver {
 
   received(observed: ObservedRequest): void {
     if (this.#tracer.isOn) this.#tracer.received(observed);
-    if (observed.is(PRODUCE) || observed.is(FETCH)) return;
+    if (!observed.is(PRODUCE) && !observed.is(FETCH)) this.#receivedOther(observed);
+  }
+
+  #receivedOther(observed: ObservedRequest): void {
     const { request } = observed;
     if (!('memberId' in request && 'groupId' in request) || typeof request.groupId !== 'string') return;
     if (!this.#isFromApplication(observed)) return;
@@ -97,6 +101,12 @@ export class Diagnostics implements RequestObserver {
 
   completed(observed: ObservedRequest): void {
     const link = this.#collectors.clients.known(observed);
+    // The usual Produce request of a production broker is only counted. These methods are short so that V8 inlines them.
+    if (link !== undefined && !this.#tracer.isOn && isRoutine(observed, link) && link.client.countQuickly()) return;
+    this.#collect(observed, link);
+  }
+
+  #collect(observed: ObservedRequest, link: Link | undefined): void {
     if ((link === undefined && !this.#isFromApplication(observed)) || observed.is(ENVELOPE)) return;
     if (observed.is(DESCRIBE_CONFIGS) && queryIn(observed.request) !== undefined) return;
     const nowMs = this.#ports.clock.monotonic();

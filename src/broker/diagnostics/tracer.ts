@@ -21,6 +21,7 @@ export class Tracer {
   readonly #log: TraceLog;
   readonly #isAlwaysOn: boolean;
   readonly #logger: Logger;
+  readonly #threshold: { readonly own: string | undefined };
   readonly #leases = new Map<string, { readonly filter: TraceFilter; readonly timer: Timer }>();
   readonly #receivedMs = new WeakMap<ObservedRequest, number>();
   #second = { startMs: Number.NEGATIVE_INFINITY, requests: 0 };
@@ -31,6 +32,7 @@ export class Tracer {
     this.#log = testLog ?? new TraceLog();
     this.#isAlwaysOn = testLog !== undefined;
     this.#logger = ports.loggers.named(REQUEST_LOGGER);
+    this.#threshold = ports.loggers.thresholdOf(REQUEST_LOGGER);
   }
 
   get isOn(): boolean {
@@ -39,7 +41,7 @@ export class Tracer {
 
   /** As in Kafka's logging configuration, the request logger does not inherit DEBUG from the root logger. */
   get #isLogging(): boolean {
-    const level = this.#ports.loggers.ownLevel(REQUEST_LOGGER);
+    const level = this.#threshold.own;
     return level === 'DEBUG' || level === 'TRACE';
   }
 

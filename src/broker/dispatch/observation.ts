@@ -43,6 +43,7 @@ export class ObservedRequest {
   outcome: RequestOutcome = 'pending';
   /** The response as the handler returned it, where fields with default values may be missing. Null if there is none. */
   response: object | null = null;
+  readonly #apiKey: number | undefined;
   readonly #observation: Observation;
   #builder: SummaryBuilder | undefined;
   #summary: RequestSummary | undefined;
@@ -57,6 +58,7 @@ export class ObservedRequest {
   ) {
     this.#observation = observation;
     this.api = api;
+    this.#apiKey = api.request.apiKey;
     this.request = request;
     this.bytes = bytes;
     this.context = context;
@@ -65,7 +67,7 @@ export class ObservedRequest {
 
   /** Narrows `request` and `response` to the types of an API, such as `PRODUCE`. */
   is<Req extends Message, Res extends Message>(api: readonly [Req, Res]): this is Exchange<Req, Res> {
-    return api[0].apiKey === this.api.request.apiKey;
+    return api[0].apiKey === this.#apiKey;
   }
 
   get client(): ClientSummary {
@@ -98,7 +100,14 @@ export class ObservedRequest {
 
   /** For the dispatcher. */
   begin(): void {
-    this.#notify('received');
+    const { observers } = this.#observation;
+    for (let at = 0; at < observers.length; at++) {
+      try {
+        observers[at]!.received?.(this);
+      } catch (err) {
+        this.#failed(err);
+      }
+    }
   }
 
   /** For the dispatcher. Only the first outcome counts. */
@@ -106,18 +115,18 @@ export class ObservedRequest {
     if (this.outcome !== 'pending') return;
     this.outcome = outcome;
     this.response = response;
-    this.#notify('completed');
-  }
-
-  #notify(event: keyof RequestObserver): void {
-    for (const observer of this.#observation.observers) {
+    const { observers } = this.#observation;
+    for (let at = 0; at < observers.length; at++) {
       try {
-        if (event === 'received') observer.received?.(this);
-        else observer.completed?.(this);
+        observers[at]!.completed?.(this);
       } catch (err) {
-        this.#observation.logger.error({ err }, `an observer failed on ${this.api.request.name}`);
+        this.#failed(err);
       }
     }
+  }
+
+  #failed(err: unknown): void {
+    this.#observation.logger.error({ err }, `an observer failed on ${this.api.request.name}`);
   }
 }
 

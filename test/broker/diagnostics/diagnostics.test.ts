@@ -180,6 +180,16 @@ describe('a trace', () => {
   });
 });
 
+test('a busy producer has all its requests counted, and its first rejected record reported', async () => {
+  const { client, broker } = await start();
+  for (let i = 0; i < 99; i++) await produce(client, 'orders', 'tea');
+  await produce(client, 'orders', 'x'.repeat(300));
+  expect(broker.diagnostics.clients()).toContainEqual(
+    expect.objectContaining({ clientId: 'shop', requestsPerSecond: 100 }),
+  );
+  expect(await broker.diagnostics.findings()).toMatchObject([{ code: 'record-rejected' }]);
+});
+
 test('a client that invents a new ID for each request cannot grow the client table or the findings', async () => {
   const { client, broker } = await start();
   await Promise.all(

@@ -15,6 +15,9 @@ const MAX_NAMES = 50;
 const MAX_ERRORS = 5;
 const ERROR_MS = 5 * 60_000;
 const RATE_WINDOW_MS = 10_000;
+/** If a client's timed requests are less than `BUSY_MS` apart, some requests after each are counted without a time. */
+const BUSY_MS = 100;
+const UNTIMED_REQUESTS = 32;
 
 /** The connections that share a client ID, library, principal and host. */
 export class Client {
@@ -31,6 +34,7 @@ export class Client {
   #earlier: { readonly startMs: number; readonly requests: number };
   #windowStartMs: number;
   #requests = 0;
+  #untimedLeft = 0;
 
   constructor(key: string, sender: Sender, principal: string, nowMs: number) {
     this.key = key;
@@ -41,7 +45,16 @@ export class Client {
     this.#earlier = { startMs: nowMs, requests: 0 };
   }
 
+  /** Counts a request without the cost of reading the clock. If it returns false, call `requested` instead. */
+  countQuickly(): boolean {
+    if (this.#untimedLeft === 0) return false;
+    this.#untimedLeft--;
+    this.#requests++;
+    return true;
+  }
+
   requested(nowMs: number): void {
+    this.#untimedLeft = this.#requests > UNTIMED_REQUESTS && nowMs - this.lastMs < BUSY_MS ? UNTIMED_REQUESTS : 0;
     this.lastMs = nowMs;
     this.#advance(nowMs);
     this.#requests++;

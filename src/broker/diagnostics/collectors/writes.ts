@@ -2,9 +2,9 @@
 import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
-import type { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
+import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
 import type { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
-import type { ExchangeOf } from '../../dispatch/observation.ts';
+import type { ExchangeOf, ObservedRequest } from '../../dispatch/observation.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type Incident, type OpenTransaction, RECENT_MS } from '../evidence.ts';
 import { applicationOf, type Sender } from '../libraries.ts';
@@ -77,10 +77,10 @@ export class WriteCollector {
   }
 
   /** Returns whether the response has an error. */
-  produced({ request, response, outcome }: ExchangeOf<typeof PRODUCE>, link: Link, nowMs: number): boolean {
+  produced(observed: ExchangeOf<typeof PRODUCE>, link: Link, nowMs: number): boolean {
+    if (isRoutine(observed, link)) return false;
+    const { request, response, outcome } = observed;
     const { topicData, transactionalId } = request;
-    // This is the usual path of a production broker.
-    if (transactionalId === null && outcome === 'completed' && isRoutine(topicData, response, link)) return false;
     const producer = this.#producerOf(link);
     let hasError = false;
     for (let at = 0; at < topicData.length; at++) {
@@ -214,11 +214,11 @@ export class WriteCollector {
 }
 
 /** Whether a request has only added more records to the topic that its connection has been writing to. */
-function isRoutine(
-  topicData: ExchangeOf<typeof PRODUCE>['request']['topicData'],
-  response: ExchangeOf<typeof PRODUCE>['response'],
-  { steadyTopic }: Link,
-): boolean {
+export function isRoutine(observed: ObservedRequest, { steadyTopic }: Link): boolean {
+  if (steadyTopic === null || !observed.is(PRODUCE)) return false;
+  const { request, response, outcome } = observed;
+  const { topicData, transactionalId } = request;
+  if (transactionalId !== null || outcome !== 'completed') return false;
   if (topicData.length !== 1 || (topicData[0]!.name || topicData[0]!.topicId) !== steadyTopic) return false;
   const results = response?.responses?.[0]?.partitionResponses ?? [];
   for (let at = 0; at < results.length; at++) if (results[at]!.errorCode) return false;

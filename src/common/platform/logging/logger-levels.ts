@@ -13,6 +13,8 @@ export const ROOT_LOGGER = 'root';
 /** A logger's cached level. It is updated when levels change. */
 interface Threshold {
   rank: number;
+  /** The level that has been set for exactly this logger, if any. */
+  own: LogLevelName | undefined;
 }
 
 const RANK: Readonly<Record<LogLevelName, number>> = { FATAL: 0, ERROR: 1, WARN: 2, INFO: 3, DEBUG: 4, TRACE: 5 };
@@ -28,27 +30,27 @@ export class LoggerLevels {
     this.#base = base;
     this.#rootLevel = rootLevel;
     this.#own.set(ROOT_LOGGER, rootLevel);
-    this.#thresholds.set(ROOT_LOGGER, { rank: RANK[rootLevel] });
+    this.#thresholds.set(ROOT_LOGGER, { rank: RANK[rootLevel], own: rootLevel });
   }
 
   /** Returns a logger with the given name, and registers the name if it is new. */
   named(name: string): Logger {
+    return leveled(this.#base.child({ logger: name }), this.thresholdOf(name));
+  }
+
+  /** A live view of a logger's level, which is cheap enough to read for every request. */
+  thresholdOf(name: string): Readonly<Threshold> {
     let threshold = this.#thresholds.get(name);
     if (threshold === undefined) {
-      threshold = { rank: RANK[this.#levelOf(name)] };
+      threshold = { rank: RANK[this.#levelOf(name)], own: this.#own.get(name) };
       this.#thresholds.set(name, threshold);
     }
-    return leveled(this.#base.child({ logger: name }), threshold);
+    return threshold;
   }
 
   /** All registered loggers with their effective levels, sorted by name. */
   levels(): ReadonlyMap<string, LogLevelName> {
     return new Map([...this.#thresholds.keys()].sort().map((name) => [name, this.#levelOf(name)]));
-  }
-
-  /** The level that has been set for exactly this logger, if any. */
-  ownLevel(name: string): LogLevelName | undefined {
-    return this.#own.get(name);
   }
 
   has(name: string): boolean {
@@ -59,7 +61,10 @@ export class LoggerLevels {
   setLevel(name: string, level: LogLevelName | null): void {
     if (level !== null) this.#own.set(name, level);
     else if (name !== ROOT_LOGGER) this.#own.delete(name);
-    for (const [each, threshold] of this.#thresholds) threshold.rank = RANK[this.#levelOf(each)];
+    for (const [each, threshold] of this.#thresholds) {
+      threshold.rank = RANK[this.#levelOf(each)];
+      threshold.own = this.#own.get(each);
+    }
   }
 
   /** Restores the initial levels. */
