@@ -16,7 +16,18 @@ type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 export async function describeAcls(cluster: Cluster, filter: Filter) {
   const response = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
   throwIfFailed(response, 'ACLs');
-  return response.resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
+  // Spreading two objects is many times slower, and a mirror reads its source's ACLs on a broker's event loop.
+  return response.resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
+    acls.map(({ principal, host, operation, permissionType }) => ({
+      resourceType,
+      resourceName,
+      patternType,
+      principal,
+      host,
+      operation,
+      permissionType,
+    })),
+  );
 }
 
 export async function createAcls(cluster: Cluster, creations: readonly Creation[]): Promise<void> {

@@ -5,6 +5,7 @@
 import { type Acl, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import { deleteAcls } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import type { MirrorDefinition } from './definition.ts';
@@ -18,8 +19,10 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 
 /** Narrowing multiplies the source's wildcard ACLs by the number of its resources. */
 const MAX_COPIES = 100_000;
-/** The limit for comparing those ACLs with the resource names, which blocks the event loop. */
+/** The limit for comparing the wildcard and prefixed ACLs with the resource names. */
 const MAX_COMPARISONS = 10_000_000;
+/** After about this many comparisons, the sync yields to the event loop. */
+const COMPARISONS_PER_TURN = 5000;
 
 export class AclSync {
   readonly #source: Cluster;
@@ -85,8 +88,12 @@ export class AclSync {
     const existing = new Set(local.map(aclKey));
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
-    let comparisons = 0;
+    let [comparisons, yieldedAt] = [0, 0];
     for (const acl of acls) {
+      if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
+        yieldedAt = comparisons;
+        await nextTurn(this.#source.ports.clock);
+      }
       for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names).filter(mayCopy)) copies.push(copy);
       if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
       if (copies.length <= MAX_COPIES && comparisons <= MAX_COMPARISONS) continue;

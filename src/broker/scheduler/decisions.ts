@@ -1,7 +1,7 @@
 /** Converts requests to schedule or cancel messages into records for the scheduler's log. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BatchView } from '../../../protocol/records/batch.ts';
+import { BatchView, type Record } from '../../../protocol/records/batch.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -23,6 +23,9 @@ const RECEIPTS_KEPT = 10;
  * whole batch that contains it.
  */
 export const BATCH_BYTES = 16 * 1024;
+/** The approximate limits for one step of `Scheduling`, which then takes a few milliseconds. */
+const STEP_MESSAGES = 500;
+const STEP_BYTES = 256 * 1024;
 
 export interface Situation {
   readonly state: SchedulerState;
@@ -38,41 +41,78 @@ export interface Situation {
 }
 
 /**
- * Returns the records that schedule a batch of messages. The response is the ID of the first message; the other
- * messages have consecutive IDs.
+ * Schedules a batch of messages in one or more steps, because a large batch would block the event loop. The steps must
+ * see the same state, without other requests in between.
  */
-export function schedule(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
-  const { state, nowMs, random, heldMs, refusal } = situation;
-  const { topicId, partition, owner } = request;
-  const batch = new BatchView(request.batch!);
-  const { count } = batch;
-  const earlier = findReceipt(state, request, count);
-  if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
-  const { result: firstId = newIds(random, state.index, count), storedCount: skipped = 0 } = earlier ?? {};
-  const decided: SchedulerRecord[] = [];
-  let storedCount = 0;
-  let batchBytes = 0;
-  for (const { key, value, headers } of inlineRecords(batch)) {
-    const id = firstId + storedCount++;
-    if (storedCount <= skipped) continue;
-    const { isDelay, ms } = scheduleOf(headers);
-    const dueMs = isDelay ? nowMs + ms : ms;
-    const payload = { key, value, headers: headers.filter((header) => !isScheduleHeader(header)) };
-    decided.push({
-      kind: 'message',
-      key: { id },
-      value: { topicId, partition, dueMs, owner, ...payload },
-      startsBatch: batchBytes === 0,
-      heldDueMs: isDelay ? dueMs - heldMs : undefined,
-    });
-    batchBytes += sizeOf(payload);
-    if (batchBytes < BATCH_BYTES && storedCount < count) continue;
-    // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
-    // received only some of the batches.
-    decided.push(...withReceipt(situation, request, { count, storedCount, result: firstId }));
-    batchBytes = 0;
+export class Scheduling {
+  readonly #request: SchedulerRequest;
+  readonly #batch: BatchView;
+  readonly #records: Iterator<Record>;
+  #firstId: number | undefined;
+  #storedCount = 0;
+
+  constructor(request: SchedulerRequest) {
+    this.#request = request;
+    this.#batch = new BatchView(request.batch!);
+    this.#records = inlineRecords(this.#batch);
   }
-  return { records: decided, response: firstId };
+
+  /** Whether the batch may need more than one step. */
+  get isLarge(): boolean {
+    return this.#batch.sizeInBytes > STEP_BYTES || this.#batch.count > STEP_MESSAGES;
+  }
+
+  get isDone(): boolean {
+    return this.#storedCount === this.#batch.count;
+  }
+
+  /** Returns the next records. The response is the ID of the batch's first message; the others have consecutive IDs. */
+  step(situation: Situation): Decision<SchedulerRecord, number> {
+    const { state, nowMs, heldMs } = situation;
+    const { topicId, partition, owner, transactionalId } = this.#request;
+    const { count } = this.#batch;
+    if (
+      transactionalId !== null &&
+      this.#firstId !== undefined &&
+      !state.index.get(this.#firstId + this.#storedCount - 1)
+    )
+      throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
+    this.#firstId ??= this.#begin(situation);
+    const result = this.#firstId;
+    const decided: SchedulerRecord[] = [];
+    let [batchBytes, stepBytes] = [0, 0];
+    while (!this.isDone) {
+      const { key, value, headers }: Record = this.#records.next().value;
+      const { isDelay, ms } = scheduleOf(headers);
+      const dueMs = isDelay ? nowMs + ms : ms;
+      const payload = { key, value, headers: headers.filter((header) => !isScheduleHeader(header)) };
+      decided.push({
+        kind: 'message',
+        key: { id: result + this.#storedCount++ },
+        value: { topicId, partition, dueMs, owner, ...payload },
+        startsBatch: batchBytes === 0,
+        heldDueMs: isDelay ? dueMs - heldMs : undefined,
+      });
+      batchBytes += sizeOf(payload);
+      if (batchBytes < BATCH_BYTES && !this.isDone) continue;
+      // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
+      // received only some of the batches.
+      decided.push(...withReceipt(situation, this.#request, { count, storedCount: this.#storedCount, result }));
+      stepBytes += batchBytes;
+      batchBytes = 0;
+      if (this.isLarge && (stepBytes >= STEP_BYTES || decided.length >= STEP_MESSAGES)) break;
+    }
+    return { records: decided, response: result };
+  }
+
+  /** Skips the messages that an earlier attempt has stored, and returns the first ID. */
+  #begin({ state, random, refusal }: Situation): number {
+    const earlier = findReceipt(state, this.#request, this.#batch.count);
+    if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
+    if (earlier === undefined) return newIds(random, state.index, this.#batch.count);
+    for (; this.#storedCount < earlier.storedCount; this.#storedCount++) this.#records.next();
+    return earlier.result;
+  }
 }
 
 /**

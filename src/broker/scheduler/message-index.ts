@@ -19,7 +19,7 @@ export interface IndexEntry {
 const PAGE_BITS = 10;
 const PAGE_MASK = 2 ** PAGE_BITS - 1;
 const NONE = -1;
-const MIN_BUCKETS = 64;
+const MIN_BUCKETS = 63;
 
 /**
  * The state of a message. It is STORED until its transaction commits, and then QUEUED for delivery. A DELETED message
@@ -68,13 +68,20 @@ export class MessageIndex {
   readonly #next = new Column(Int32Array);
   readonly #queues = new Map<number, DueQueue>();
   /**
-   * The first slot of each hash bucket. Message IDs are random or consecutive, so taking them modulo the table size distributes
-   * them evenly.
+   * The first slot of each hash bucket. The table grows one bucket at a time (linear hashing), because rehashing a
+   * million messages at once would block the event loop for half a second.
    */
-  #buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
+  readonly #buckets = new Column(Int32Array);
+  #bucketCount = MIN_BUCKETS;
+  /** The number of buckets when the current round of splits began. */
+  #roundSize = MIN_BUCKETS;
   #firstFree = NONE;
   #slotCount = 0;
   #size = 0;
+
+  constructor() {
+    this.#clear();
+  }
 
   get size(): number {
     return this.#size;
@@ -94,7 +101,7 @@ export class MessageIndex {
 
   /** Adds a message that cannot become due until `enqueue` is called. */
   add(id: number, { offset, dueMs, target, account, bytes }: IndexEntry): void {
-    if (this.#size++ === this.#buckets.length) this.#rehash();
+    if (this.#size++ === this.#bucketCount) this.#split();
     const slot = this.#firstFree === NONE ? this.#slotCount++ : this.#firstFree;
     if (slot === this.#firstFree) this.#firstFree = this.#next.get(slot);
     this.#ids.set(slot, id);
@@ -197,52 +204,57 @@ export class MessageIndex {
       this.#bytes,
       this.#states,
       this.#next,
+      this.#buckets,
     ]) {
       column.shrink();
     }
     this.#queues.clear();
-    this.#buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
+    for (let bucket = 0; bucket < MIN_BUCKETS; bucket++) this.#buckets.set(bucket, NONE);
+    this.#bucketCount = MIN_BUCKETS;
+    this.#roundSize = MIN_BUCKETS;
     this.#firstFree = NONE;
     this.#slotCount = 0;
   }
 
-  /** The modulus is odd, so that evenly spaced IDs do not cluster in a few buckets. */
+  /** Message IDs are random or consecutive, so they need no hash function. */
   #bucketOf(id: number): number {
-    return id % (this.#buckets.length - 1);
+    const bucket = Math.abs(id) % (2 * this.#roundSize);
+    return bucket < this.#bucketCount ? bucket : bucket - this.#roundSize;
   }
 
   #find(id: number): number {
-    let slot = this.#buckets[this.#bucketOf(id)] ?? NONE;
+    let slot = this.#buckets.get(this.#bucketOf(id));
     while (slot !== NONE && this.#ids.get(slot) !== id) slot = this.#next.get(slot);
     return slot;
   }
 
   #link(slot: number): void {
     const bucket = this.#bucketOf(this.#ids.get(slot));
-    this.#next.set(slot, this.#buckets[bucket]!);
-    this.#buckets[bucket] = slot;
+    this.#next.set(slot, this.#buckets.get(bucket));
+    this.#buckets.set(bucket, slot);
   }
 
   #unlink(slot: number): void {
     const bucket = this.#bucketOf(this.#ids.get(slot));
-    let before = this.#buckets[bucket]!;
+    let before = this.#buckets.get(bucket);
     if (before === slot) {
-      this.#buckets[bucket] = this.#next.get(slot);
+      this.#buckets.set(bucket, this.#next.get(slot));
       return;
     }
     while (this.#next.get(before) !== slot) before = this.#next.get(before);
     this.#next.set(before, this.#next.get(slot));
   }
 
-  #rehash(): void {
-    const old = this.#buckets;
-    this.#buckets = new Int32Array(2 * old.length).fill(NONE);
-    for (let slot of old) {
-      while (slot !== NONE) {
-        const next = this.#next.get(slot);
-        this.#link(slot);
-        slot = next;
-      }
+  #split(): void {
+    const bucket = this.#bucketCount - this.#roundSize;
+    let slot = this.#buckets.get(bucket);
+    this.#buckets.set(bucket, NONE);
+    this.#buckets.set(this.#bucketCount++, NONE);
+    if (this.#bucketCount === 2 * this.#roundSize) this.#roundSize *= 2;
+    while (slot !== NONE) {
+      const next = this.#next.get(slot);
+      this.#link(slot);
+      slot = next;
     }
   }
 }

@@ -5,6 +5,7 @@
 
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import { KeyedMutex } from '../../common/async/mutex.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -19,7 +20,7 @@ import type { PartitionWriter, TransactionEnd } from '../coordinator/runtime/par
 import type { ShardPorts } from '../coordinator/runtime/shard.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
-import { cancel, schedule, storeCopies } from './decisions.ts';
+import { cancel, Scheduling, storeCopies } from './decisions.ts';
 import { type DeliveryPorts, isMirrorTopic, type SchedulerStats } from './deliveries.ts';
 import {
   type SchedulerRecord,
@@ -57,6 +58,8 @@ export class MessageScheduler implements Coordinator {
   readonly #loaded = new Map<number, SchedulerShard>();
   /** The partitions that need to be reloaded, mapped to their leader epochs. */
   readonly #stale = new Map<number, number>();
+  /** Locked for a partition while it stores a large request. */
+  readonly #backlogs = new KeyedMutex();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
   readonly #upkeep: BackgroundTasks;
   /**
@@ -136,8 +139,12 @@ export class MessageScheduler implements Coordinator {
       const message = `this broker has not loaded partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC} or the target topic`;
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
-    const operation = (shard: SchedulerShard) => {
-      shard.checkCurrent();
+    const scheduling = request.batch === null || request.isCopy ? undefined : new Scheduling(request);
+    let firstShard: SchedulerShard | undefined;
+    const decide = (shard: SchedulerShard) => {
+      firstShard ??= shard;
+      // This also fails if the partition has been reloaded since the first step.
+      firstShard.checkCurrent();
       const { state } = shard;
       const heldMs = expiryClock.deliveryLagMs;
       const refusal = this.#refusal(request, request.isAppended);
@@ -146,20 +153,62 @@ export class MessageScheduler implements Coordinator {
         if (isMirrorTopic(image(), topicId)) return storeCopies(situation, request);
         throw new KafkaError('INVALID_TOPIC_EXCEPTION', 'delayed messages can be copied only into a mirror topic');
       }
-      if (request.batch !== null) return schedule(situation, request);
+      if (scheduling !== undefined) return scheduling.step(situation);
       if (request.cancelledId >= 0) return cancel(situation, request);
       return { records: [], response: state.find(request)?.count ?? 0 };
     };
-    const result = await (transactionalId === null
-      ? this.#runtime.write('schedule', partition, operation)
-      : this.#runtime.writeInTransaction(
-          'schedule',
-          partition,
-          // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
-          { transactionalId, producerId, producerEpoch, addsPartition: true },
-          operation,
-        ));
+    const write = (onDecided = (): void => {}): Promise<number> => {
+      const operation = (shard: SchedulerShard) => {
+        const decision = decide(shard);
+        onDecided();
+        return decision;
+      };
+      if (transactionalId === null) return this.#runtime.write('schedule', partition, operation);
+      // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
+      const producer = { transactionalId, producerId, producerEpoch, addsPartition: true };
+      return this.#runtime.writeInTransaction('schedule', partition, producer, operation);
+    };
+    const isLarge = scheduling?.isLarge === true;
+    const result = await (isLarge || this.#backlogs.isLocked(String(partition))
+      ? this.#afterBacklog(partition, async () => (isLarge ? this.#inSteps(scheduling, write) : [write()]))
+      : write());
     return { result, refusal: this.#refusal(request, false) };
+  }
+
+  /**
+   * Keeps a partition's requests in order while a large one is stored in steps.
+   * @param start resolves, with the commits of its writes, when the next request may start
+   */
+  async #afterBacklog(partition: number, start: () => Promise<Promise<number>[]>): Promise<number> {
+    const commits = await this.#backlogs.run(String(partition), start);
+    try {
+      return (await Promise.all(commits))[0]!;
+    } catch (cause) {
+      const { error, message } = toKafkaError(cause);
+      // This error would promise that nothing was stored.
+      if (commits.length === 1 || error !== 'COORDINATOR_LOAD_IN_PROGRESS') throw cause;
+      throw new KafkaError('NOT_COORDINATOR', message, { cause });
+    }
+  }
+
+  /** Writes one step per turn of the event loop, until all are written or one has failed. */
+  async #inSteps(
+    scheduling: Scheduling,
+    write: (onDecided: () => void) => Promise<number>,
+  ): Promise<Promise<number>[]> {
+    const commits: Promise<number>[] = [];
+    let hasFailed = false;
+    while (!scheduling.isDone && !hasFailed) {
+      await this.#options.scheduler.slices().pause();
+      await new Promise<void>((resolve) => {
+        commits.push(write(resolve));
+        commits.at(-1)!.catch(() => {
+          hasFailed = true;
+          resolve();
+        });
+      });
+    }
+    return commits;
   }
 
   async endTransaction(partition: number, end: TransactionEnd): Promise<void> {

@@ -1,10 +1,11 @@
 /** Tests how delayed messages, retries and dead letters interact with quotas, limits, ACLs and unexpected headers. */
 import { once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
@@ -206,6 +207,43 @@ test('a compressed batch with scheduled records cannot expand to 16 MB', async (
   const { errorCode } = await produce(await start(), expandingBatch({ headers: LATER }));
   expect(errorCode).toBe(ErrorCode.MESSAGE_TOO_LARGE);
 });
+
+test.each([false, true])(
+  'a large batch is stored in small steps, and later ones do not overtake it (transactional: %s)',
+  async (isTransactional) => {
+    const broker = await start();
+    const replay = vi.spyOn(SchedulerShard.prototype, 'replay');
+    onTestFinished(() => replay.mockRestore());
+    const at = broker.clock.now() + HOUR_MS;
+    const batches = [3000, 1].map((length, batch) =>
+      Array.from({ length }, (_, i) => ({ value: `${batch}:${i}`, at })),
+    );
+    const client = await RawClient.connect(broker.port);
+    onTestFinished(() => client.close());
+    const record = recordWith({ 'samsa-deliver-at': String(at) });
+    const partitionData = batches.map((batch) => ({
+      index: 0,
+      records: buildBatch(batch.map(({ value }) => ({ ...record, value: Buffer.from(value) }))),
+    }));
+    const perTurn: number[] = [];
+    const count = (): void => {
+      perTurn.push(replay.mock.calls.length);
+      replay.mockClear();
+      timer = setImmediate(count);
+    };
+    let timer = setImmediate(count);
+    onTestFinished(() => clearImmediate(timer));
+    await (isTransactional
+      ? broker.transaction((tx) => Promise.all(batches.map((batch) => tx.send('jobs', batch))))
+      : client.request(api.produce, 9, { acks: 1, timeoutMs: NEVER_MS, topicData: [{ name: 'jobs', partitionData }] }));
+    clearImmediate(timer);
+    expect(perTurn.filter((records) => records > 1000)).toEqual([]);
+    await broker.clock.advance(HOUR_MS);
+    const delivered = async () =>
+      (await broker.consume('jobs', { maxMessages: 4000 })).map(({ value }) => String(value));
+    await expect.poll(delivered, { timeout: POLL_TIMEOUT_MS }).toEqual(batches.flat().map(({ value }) => value));
+  },
+);
 
 test('a request cannot make the broker hold all of its expanded batches at once', async () => {
   const broker = await start();

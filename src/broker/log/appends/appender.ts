@@ -13,7 +13,7 @@ import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
-import type { Preparation } from './preparation.ts';
+import type { BatchGroup, Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 
@@ -41,6 +41,7 @@ export interface AppendListener {
   readonly client?: string;
   /** See `PrepareRules`. */
   readonly roomBytes?: number;
+  readonly group?: BatchGroup;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
   expanded?(bytes: number): void;
   /**

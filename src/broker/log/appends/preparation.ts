@@ -62,12 +62,23 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
 /** The limit for preparing a client's batch again on the event loop, which the client can provoke by altering a config. */
 const PREPARED_AGAIN_BYTES = 1024 ** 2;
 
+/** Shared by the batches of one request, which are all started in the same turn of the event loop. */
+export interface BatchGroup {
+  /** Set when a small batch has expanded too much. The others skip the attempt, which is at its most expensive then. */
+  needsWorkers: boolean;
+}
+
 export interface PreparationOptions {
   readonly executor: Executor;
   /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
   /** See `AppendListener`. */
-  readonly sender?: { readonly client?: string; readonly roomBytes?: number; expanded?(bytes: number): void };
+  readonly sender?: {
+    readonly client?: string;
+    readonly roomBytes?: number;
+    readonly group?: BatchGroup;
+    expanded?(bytes: number): void;
+  };
 }
 
 export class Preparation {
@@ -112,13 +123,14 @@ export class Preparation {
         this.#failure = refusal;
       }
     };
-    if (isSmall) {
+    if (isSmall && sender?.group?.needsWorkers !== true) {
       try {
         const made = tryHere(preparation, input);
         if (made !== undefined) {
           keep(made);
           return;
         }
+        if (sender?.group !== undefined) sender.group.needsWorkers = true;
       } catch (error) {
         this.#failure = error;
         return;
