@@ -64,6 +64,8 @@ async function checkResets(broker) {
       const orders = Array.from({ length: count }, (_, number) => `order-${test}-${number}`);
       for (const value of orders) await broker.produce('orders', { value });
       await untilEachHas(count);
+      console.log(`# test ${test + 1} ended after ${Date.now() - startedMs} ms`);
+      assert.equal(java.exitCode, null, 'the applications crashed');
       const counts = orders.map((_, number) => String(number + 1));
       const expected = [...CONSUMERS.map((group) => [group, orders]), ...STREAMS.map((group) => [group, counts])];
       assert.deepEqual(received, new Map(expected));

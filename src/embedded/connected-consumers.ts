@@ -19,6 +19,7 @@ import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
+import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
 import { alterShareOffsets } from '../client/share/share-offsets.ts';
@@ -32,6 +33,9 @@ import { Signal } from './signal.ts';
 const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** How long a consumer may take to react to an error. One that takes longer is not being polled. */
 const REACTION_TIMEOUT_MS = 2_000;
+/** Kafka Streams always polls, but first closes its tasks and its producer. It fails if its topics are missing. */
+const STREAMS_REACTION_TIMEOUT_MS = 15_000;
+const STREAMS_CLIENT_ID = /-StreamThread-\d+-consumer$/;
 /** A connection that has not fetched for this long is not consuming. Embedded brokers hold a fetch for 50 ms. */
 const FETCH_TIMEOUT_MS = 1_000;
 const KAFKAJS_FETCH_VERSION = 11;
@@ -54,6 +58,8 @@ interface Members {
   readonly clientId: string;
   readonly groupId: string;
   isShareGroup: boolean;
+  /** Whether a streams group member has yet to learn the new topic IDs. Unlike other assignments, its own has none. */
+  hasOldTopicIds: boolean;
   /** A share group's subscription. Other members fetch the committed offsets of these topics for each assignment. */
   readonly topics: Set<string>;
   /** The share group members whose last fetch preceded the reset, so they may still be processing its records. */
@@ -156,12 +162,19 @@ export class ConnectedConsumers {
     if (observed.is(FETCH)) {
       this.#onFetch(connection, observed.summary().partitions);
       if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
-    } else if (observed.is(OFFSET_FETCH)) {
-      const { groupId, topics } = observed.summary();
-      for (const topic of topics) this.#groups.get(groupKey(context.clientId, groupId ?? ''))?.topics.add(topic);
-    } else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
+    } else if (observed.is(OFFSET_FETCH)) this.#onOffsetFetch(context.clientId, observed.summary());
+    else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
     else return this.#onMemberRequest(context.clientId, memberRequestOf(observed));
     return undefined;
+  }
+
+  #onOffsetFetch(clientId: string, { groupId, topics }: { groupId: string | null; topics: readonly string[] }): void {
+    const members = this.#groups.get(groupKey(clientId, groupId ?? ''));
+    for (const topic of topics) members?.topics.add(topic);
+    if (members?.hasOldTopicIds !== true) return;
+    members.hasOldTopicIds = false;
+    // The Java client retries UNKNOWN_TOPIC_ID here for a minute, but refreshes its metadata after a disconnect.
+    throw new CloseConnection('the broker was reset');
   }
 
   /** A share consumer fetches only after processing its previous records. During a reset, it gets no more. */
@@ -190,7 +203,7 @@ export class ConnectedConsumers {
   }
 
   #onMemberRequest(clientId: string, request: MemberRequest): Promise<void> | undefined {
-    const { groupId, memberIds, step, timeoutMs, shareTopics } = request;
+    const { groupId, memberIds, step, timeoutMs, shareTopics, isStreamsGroup = false } = request;
     const members = this.#membersOf(clientId, groupId);
     members.isShareGroup = shareTopics !== undefined;
     // A queue's worker recreates its retry topic itself, with special configs.
@@ -210,14 +223,17 @@ export class ConnectedConsumers {
     // A share consumer has no position to drop. Evict it afterwards, so that it still fetches when its handler ends.
     if (!members.isShareGroup) evict();
     members.joining++;
+    members.hasOldTopicIds = isStreamsGroup;
     return reset.done.raised.then(track).then(evict);
   }
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
-    const ofGroups = this.#connectedGroups().flatMap(({ dueAtMs, evicted, joining, processing, evictedAtMs }) => [
-      ...dueAtMs.values(),
-      joining < evicted || processing.size > 0 ? evictedAtMs + REACTION_TIMEOUT_MS : 0,
-    ]);
+    const ofGroups = this.#connectedGroups().flatMap(
+      ({ clientId, dueAtMs, evicted, joining, processing, evictedAtMs }) => {
+        const reactionMs = STREAMS_CLIENT_ID.test(clientId) ? STREAMS_REACTION_TIMEOUT_MS : REACTION_TIMEOUT_MS;
+        return [...dueAtMs.values(), joining < evicted || processing.size > 0 ? evictedAtMs + reactionMs : 0];
+      },
+    );
     // Wait for another fetch, because the broker may not have noticed yet that a consumer has just closed.
     const ofOthers = this.#standaloneConnections().map(({ fetchedAtMs }) =>
       fetchedAtMs > startedAtMs ? 0 : fetchedAtMs + FETCH_TIMEOUT_MS,
@@ -264,6 +280,7 @@ export class ConnectedConsumers {
         clientId,
         groupId,
         isShareGroup: false,
+        hasOldTopicIds: false,
         topics: new Set(),
         processing: new Set(),
         dueAtMs: new Map(),
@@ -359,6 +376,7 @@ interface MemberRequest {
   readonly timeoutMs: number;
   /** Defined only for a share group: the subscription, or nothing if it is unchanged. */
   readonly shareTopics?: readonly string[];
+  readonly isStreamsGroup?: boolean;
 }
 
 function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
@@ -373,8 +391,10 @@ function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
     const { memberEpoch, subscribedTopicNames } = observed.request;
     return { ...common, step: stepOf(memberEpoch), shareTopics: subscribedTopicNames ?? [] };
   }
-  const hasEpoch = observed.is(CONSUMER_GROUP_HEARTBEAT) || observed.is(STREAMS_GROUP_HEARTBEAT);
-  return { ...common, step: hasEpoch ? stepOf(observed.request.memberEpoch) : 'stay' };
+  if (observed.is(STREAMS_GROUP_HEARTBEAT)) {
+    return { ...common, step: stepOf(observed.request.memberEpoch), isStreamsGroup: true };
+  }
+  return { ...common, step: observed.is(CONSUMER_GROUP_HEARTBEAT) ? stepOf(observed.request.memberEpoch) : 'stay' };
 }
 
 /** In consumer, streams and share groups, epoch 0 joins the group, and a negative epoch leaves it. */
