@@ -149,7 +149,7 @@ class LogLoader {
       } else {
         // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
         // Rebuilding the leader epochs also requires the whole log.
-        logEndOffset = await this.#recover(wasCleanlyClosed || !this.#areEpochsWhole ? 0 : this.#recoveryPoint);
+        logEndOffset = await this.#recover(wasCleanlyClosed || !this.#areEpochsWhole ? 0 : this.#unverifiedFrom);
       }
       if (logEndOffset < logStartOffset) {
         this.#logger.warn(
@@ -451,6 +451,17 @@ class LogLoader {
   get #mayHaveGaps(): boolean {
     const { wasCompacted, config } = this.#options;
     return this.#manifest?.facts?.mayHaveGaps === true || wasCompacted === true || config.cleanupPolicy.has('compact');
+  }
+
+  /**
+   * The offset from which a crash requires validation. A segment that was sealed just before the crash may be flushed,
+   * but have no size in the manifest yet, so only its batches show whether it is complete.
+   */
+  get #unverifiedFrom(): number {
+    const listed = this.#manifest?.facts?.segments ?? [];
+    const [last, flushedBytes] = listed.at(-1) ?? [];
+    if (last === undefined) return this.#recoveryPoint;
+    return Math.min(this.#recoveryPoint, flushedBytes === 0 ? last : (this.#segments.higher(last)?.[0] ?? last));
   }
 
   #isFlushed(offset: number): boolean {

@@ -66,6 +66,18 @@ describe('a lost segment', () => {
     expect((await open({ cleanupPolicy: new Set(['compact']) })).get(ORDERS)!.damagedFrom).toBe(2);
   });
 
+  it('is noticed if it was flushed and sealed, but a crash kept its size out of the manifest', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    const again = (await open()).get(ORDERS)!;
+    const manifest = await fs.readFile('/a/orders-0/.samsa-manifest');
+    await append(again, batch(['rolls']));
+    await again.abandon();
+    await fs.writeFile('/a/orders-0/.samsa-manifest', manifest);
+    await fs.writeFile(segment(4), (await fs.readFile(segment(4))).subarray(0, SIZE));
+    expect((await open()).get(ORDERS)!.damagedFrom).toBe(5);
+  });
+
   it('is not damage if Apache Kafka has used the directory, since its retention may have deleted it', async () => {
     const { fs, logs, open } = await threeSegments();
     await logs.close();

@@ -109,7 +109,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
  */
 export async function wasWritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
   const size = end - position;
-  if (end === segment.sizeInBytes || size <= BATCH_HEADER_BYTES || size > MAX_TORN_BYTES) return false;
+  if (end === segment.sizeInBytes || size < BATCH_HEADER_BYTES || size > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(size);
   await segment.readInto(bytes, position);
   const isFramed = readInt64(bytes, 0) === offset && LOG_OVERHEAD_BYTES + readInt32(bytes, LENGTH) === size;
