@@ -2,15 +2,17 @@
  * `npm run test:simulation -- --seeds 10000`: checks 10,000 simulated cluster histories, using all cores. Each run uses
  * new seeds, unless `--first` sets the first one. `--seed 7` replays one history and prints its events. A name selects
  * another simulation: `npm run test:simulation -- raft`. `--disk windows` or `--disk case-insensitive` selects a
- * disk profile (`test/support/disk-profiles/profiles.ts`).
+ * disk profile (`test/support/disk-profiles/profiles.ts`). `--coverage` lists the recovery code that no run with that
+ * option has reached since the sources last changed.
  */
 import { spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+import { createHash, randomInt } from 'node:crypto';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureInstalled, root } from './bootstrap.mjs';
+import { reportCoverage } from './recovery-coverage.mjs';
 import { simulations } from './simulations.mjs';
 
 /**
@@ -24,6 +26,7 @@ const { values, positionals } = parseArgs({
     first: { type: 'string', default: String(randomInt(...NEW_SEEDS)) },
     seed: { type: 'string' },
     disk: { type: 'string', default: '' },
+    coverage: { type: 'boolean', default: false },
     processes: { type: 'string', default: String(availableParallelism()) },
   },
   allowPositionals: true,
@@ -49,6 +52,9 @@ await build({
   sourcemap: 'inline',
   logLevel: 'error',
 });
+const coverage = values.coverage
+  ? join(directory, `coverage-${createHash('sha256').update(readFileSync(outfile)).digest('hex').slice(0, 12)}`)
+  : undefined;
 
 /**
  * The maximum number of seeds per OS process. A limit is needed because a simulated broker that is killed during log
@@ -72,6 +78,7 @@ if (!isOne) {
 
 function simulate(first, count) {
   const env = { ...process.env, SAMSA_TEST_DISK: values.disk, ...(isOne ? { SEED: values.seed } : {}) };
+  if (coverage !== undefined) env.NODE_V8_COVERAGE = coverage;
   const args = ['--enable-source-maps', outfile, kind, String(first), String(count)];
   const child = spawn(process.execPath, args, { cwd: root, stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
   child.on('message', (counts) => {
@@ -83,12 +90,13 @@ function simulate(first, count) {
 async function work() {
   while (next < end) {
     const first = next;
-    next = Math.min(end, first + SEEDS_A_PROCESS);
+    next = Math.min(end, first + Math.min(SEEDS_A_PROCESS, isPlanted ? count : Math.ceil(count / values.processes)));
     if (!(await simulate(first, next - first))) process.exitCode = 1;
   }
 }
 
 await Promise.all(Array.from({ length: isOne ? 1 : Number(values.processes) }, work));
+if (coverage !== undefined) reportCoverage(outfile, coverage);
 const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
 if (!isPlanted) {
   console.log(

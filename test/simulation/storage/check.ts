@@ -21,6 +21,12 @@ export interface Excuses {
   readonly damaged?: string;
 }
 
+/** The start and end offsets by partition name. */
+interface Bounds {
+  readonly starts: ReadonlyMap<string, number>;
+  readonly ends: ReadonlyMap<string, number>;
+}
+
 interface Served {
   readonly start: number;
   readonly end: number;
@@ -58,7 +64,8 @@ export class Checker {
     await this.#checkTopics();
     const places = existingPartitions(this.#ledger);
     await this.#checkCommits(places);
-    for (const place of places) await this.#checkRecords(place);
+    const bounds = await this.#boundsOf(places);
+    for (const place of places) await this.#checkRecords(place, bounds);
     if (this.#excuses.damaged !== undefined) return;
     // New writes must work. The transaction also ends any that was left open, unless the coordinator may have lost
     // the producer's epoch (ADR 0067).
@@ -94,9 +101,9 @@ export class Checker {
     }
   }
 
-  async #checkRecords(place: PartitionLedger): Promise<void> {
+  async #checkRecords(place: PartitionLedger, bounds: Bounds): Promise<void> {
     const name = partitionName(place);
-    const served = await this.#read(place, 'read_uncommitted');
+    const served = await this.#read(place, 'read_uncommitted', bounds);
     const { start, end, offsets, corrupt } = served;
     const topic = this.#ledger.topics.get(place.topic)!;
     const isDamaged = this.#excuses.damaged === name;
@@ -156,8 +163,9 @@ export class Checker {
 
   async #checkTransactions(places: readonly PartitionLedger[]): Promise<void> {
     const { transactions, topics } = this.#ledger;
+    const bounds = await this.#boundsOf(places);
     for (const place of places) {
-      const { start, offsets } = await this.#read(place, 'read_committed');
+      const { start, offsets } = await this.#read(place, 'read_committed', bounds);
       for (const record of place.records) {
         const { transaction: id, offset = -1 } = record;
         const isVisible = offsets.has(record);
@@ -170,12 +178,15 @@ export class Checker {
     }
   }
 
-  async #read(place: PartitionLedger, isolation: Isolation): Promise<Served> {
+  async #boundsOf(places: readonly PartitionLedger[]): Promise<Bounds> {
+    const ends = await listOffsets(this.#client, places, LATEST_TIMESTAMP);
+    return { ends, starts: await listOffsets(this.#client, places, EARLIEST_TIMESTAMP) };
+  }
+
+  async #read(place: PartitionLedger, isolation: Isolation, { starts, ends }: Bounds): Promise<Served> {
     const { topic, partition } = place;
     const name = partitionName(place);
-    const offsetAt = async (timestamp: number) => (await listOffsets(this.#client, [place], timestamp)).get(name)!;
-    const end = await offsetAt(LATEST_TIMESTAMP);
-    const start = await offsetAt(EARLIEST_TIMESTAMP);
+    const [start, end] = [starts.get(name)!, ends.get(name)!];
     const served: Served = { start, end, offsets: new Map(), corrupt: new Set() };
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);
@@ -189,7 +200,7 @@ export class Checker {
       }
       if (error !== null && TRANSIENT.includes(error.error)) {
         await this.#world.sleep(10);
-        return this.#read(place, isolation);
+        return this.#read(place, isolation, await this.#boundsOf([place]));
       }
       if (error !== null) throw new Violation(`unreadable: ${name}:${offset}: ${error.message}`);
       for (const message of messages) {

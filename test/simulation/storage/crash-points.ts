@@ -25,7 +25,7 @@ import { SimulatedStore } from '../../support/simulated-store.ts';
 import { brokerConfig } from '../one-broker.ts';
 import { World } from '../world.ts';
 import { Checker, type Excuses } from './check.ts';
-import { copyLog, DAMAGES, damageFile, segmentFiles } from './damage.ts';
+import { copyLog, DAMAGES, damageFile, derivedFiles, segmentFiles, tearFile } from './damage.ts';
 import { OTHER_BROKERS, ownFiles, returnFrom } from './hand-over.ts';
 import { copyLedger, existingPartitions, type Ledger, markFlushed, newLedger } from './ledger.ts';
 import { type Features, featuresOf, settingsFor, Workload } from './workload.ts';
@@ -44,6 +44,8 @@ const SETTLE_MS = 800;
 const NESTING = 100;
 /** `FAULT` is a regular expression that restricts a run to some faults, by the names in its report. */
 const SELECTED = new RegExp(process.env.FAULT ?? '');
+/** `STRIDE` samples one in this many faults, to try more workloads in the same time. */
+const STRIDE = Number(process.env.STRIDE ?? 1);
 const configs = new Map<string, BrokerConfig>();
 
 /** Everything that outlives a broker process. */
@@ -195,7 +197,7 @@ class Findings {
  * Kills the broker, and separately cuts its power, before each operation that changes a disk.
  * @param stride checks only one in this many crash points
  */
-export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCounts> {
+export async function runCrashPoints(seed: number, stride = STRIDE): Promise<FaultCounts> {
   const { isDurable } = featuresOf(seed);
   const findings = new Findings();
   const states = new Set<number>();
@@ -255,7 +257,7 @@ export async function runCrashPoints(seed: number, stride = 1): Promise<FaultCou
  * Fails each file operation once. The operator then repairs the disk and restarts the broker, and later reboots.
  * @param stride fails only one in this many operations
  */
-export async function runDiskErrors(seed: number, stride = 1): Promise<FaultCounts> {
+export async function runDiskErrors(seed: number, stride = STRIDE): Promise<FaultCounts> {
   const { isDurable } = featuresOf(seed);
   const operations: { readonly operation: FileOperation; readonly path: string }[] = [];
   const plain = new Bench(seed);
@@ -333,9 +335,9 @@ async function failLogs(seed: number, state: State, findings: Findings, stride: 
 
 /**
  * Loses, shortens and corrupts each segment: after a kill, after a kill and a reboot, after a graceful shutdown, and
- * while the other disk has a copy of the log.
+ * while the other disk has a copy of the log. Tearing any other file must have no effect.
  */
-export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCounts> {
+export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<FaultCounts> {
   const bench = new Bench(seed);
   let step = 0;
   await bench.work(() => {
@@ -343,8 +345,10 @@ export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCo
     if (++step === STEPS / 2) bench.store.faults.capacityBytes = 0;
     return false;
   });
-  await bench.run(SETTLE_MS);
-  for (const place of existingPartitions(bench.ledger)) {
+  // The manifest does not list a segment that compaction is replacing (docs/storage.md), so let compaction finish.
+  await bench.run(3 * SETTLE_MS);
+  // Leave the other logs unflushed, or in the middle of a roll.
+  for (const place of existingPartitions(bench.ledger).filter(({ topic }) => topic !== 'keyed')) {
     for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
   }
   const [kill, reboot] = [bench.capture(), bench.capture()];
@@ -379,6 +383,17 @@ export async function runDamagedFiles(seed: number, stride = 1): Promise<FaultCo
         });
       }
     }
+  }
+  for (const path of derivedFiles(shutdown.disk)) {
+    // There are few such files, so a sample needs more of them.
+    if ((++count + seed) % Math.ceil(stride / 4) !== 0) continue;
+    checked++;
+    await findings.note(`tear ${path}`, async () => {
+      const torn = new Bench(seed + count, shutdown);
+      await tearFile(torn.machine.disk, path);
+      await torn.boot();
+      await torn.check();
+    });
   }
   findings.throwIfAny();
   return { faults: { 'damaged files': checked } };

@@ -16,6 +16,8 @@ const REMOVED: Readonly<Record<Damage, readonly string[]>> = {
   shorten: [],
 };
 
+const DERIVED = /(index|\.snapshot|-checkpoint|partition\.metadata|\.samsa-(manifest|logs))$/;
+
 export interface SegmentFile {
   readonly partition: string;
   readonly path: string;
@@ -40,6 +42,26 @@ export function segmentFiles({ startup }: MemoryFileSystem): SegmentFile[] {
         .filter(({ batchCount }) => batchCount > 0);
     }),
   );
+}
+
+/** The paths of the files that a broker can rebuild or do without: one of each kind per directory, the newest. */
+export function derivedFiles({ startup }: MemoryFileSystem): string[] {
+  const directories = LOG_DIRS.flatMap((logDir) => [
+    logDir,
+    ...startup.list(logDir).flatMap(({ name }) => (/^[a-z]+-\d+$/.test(name) ? `${logDir}/${name}` : [])),
+  ]);
+  return directories.flatMap((directory) => {
+    const paths = startup.list(directory).map(({ name }) => `${directory}/${name}`);
+    const derived = paths.filter((path) => DERIVED.test(path) && startup.stat(path).size > 0).sort();
+    return [...new Map(derived.map((path) => [basename(path).replace(/^\d+/, ''), path])).values()];
+  });
+}
+
+/** Removes the last three bytes of a file. */
+export function tearFile(disk: MemoryFileSystem, path: string): Promise<void> {
+  return offline(disk, path, async (copy) => {
+    await copy.writeFile(path, (await copy.readFile(path)).subarray(0, -3), { sync: true });
+  });
 }
 
 export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage): Promise<void> {

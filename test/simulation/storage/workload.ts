@@ -28,6 +28,8 @@ export const GROUP = 'readers';
 /** Small files and short intervals, so that a few seconds include every periodic task. */
 const STORAGE_SETTINGS = {
   'log.dirs': LOG_DIRS.join(),
+  // Diagnostics write no files, and cost a tenth of a run.
+  'samsa.diagnostics': 'off',
   'log.cleaner.backoff.ms': '150',
   'log.cleaner.dedupe.buffer.size': '1100000',
   'log.cleaner.io.buffer.size': '4096',
