@@ -1,5 +1,5 @@
 /** Opens the store configured by `samsa.remote.storage`. The S3 code is loaded only on demand. */
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Clock } from '../platform/clock.ts';
 import type { FileSystem } from '../platform/files/file-system.ts';
 import { DirectoryStore } from './directory-store.ts';
@@ -27,7 +27,7 @@ export interface StorePorts {
  */
 export async function openStore(settings: StoreSettings, ports: StorePorts): Promise<Store> {
   const url = settings.samsaRemoteStorage ?? '';
-  if (url.startsWith('file:///')) return new DirectoryStore(ports.fs, fileURLToPath(url), url);
+  if (url.startsWith('file:///')) return new DirectoryStore(ports.fs, directoryOf(url), url);
   const [, bucket, folder = ''] = /^s3:\/\/([\w.-]+)(?:\/([^?#]*))?$/.exec(url) ?? [];
   // Omit the URL from the message, because a malformed one may contain a password.
   if (bucket === undefined)
@@ -71,4 +71,9 @@ async function openBucket(
 
 function invalid(message: string): StoreError {
   return new StoreError('invalid', message);
+}
+
+/** On Windows, a URL without a drive letter refers to the current drive, as a path in `log.dirs` does. */
+function directoryOf(url: string): string {
+  return fileURLToPath(new URL(url.replace(/^file:\/\/(?=\/[^/])/, ''), pathToFileURL('/')));
 }
