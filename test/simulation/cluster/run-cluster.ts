@@ -2,7 +2,7 @@
  * Simulates a cluster that serves all kinds of clients while machines, disks and network links fail. All faults are
  * then cleared, and the cluster must fully recover without having violated any guarantee.
  */
-import { isDeepStrictEqual } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -11,6 +11,7 @@ import { alterConfigs } from '../../../src/client/configs.ts';
 import { type Isolation, listOffsets } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 import { changesOf, deduplicatedWrites, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
@@ -108,6 +109,16 @@ export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise
 
 class WatchedCluster extends TroubledCluster {
   variant = PLAIN;
+  /** A full disk is the only fault here that may take a log directory offline. */
+  protected override readonly logger: Logger = {
+    ...silentLogger,
+    error: (fields, message) => {
+      if (!message.startsWith('a log directory failed')) return;
+      const reason = inspect(fields, { depth: null });
+      if (!reason.includes('ENOSPC')) this.fail(new Violation(`a log directory went offline: ${reason}`));
+    },
+    child: () => this.logger,
+  };
 
   protected override nodeServes(node: Node): void {
     super.nodeServes(node);
