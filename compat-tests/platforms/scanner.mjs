@@ -23,9 +23,14 @@ async function hold(path, flags, ms) {
   return true;
 }
 
+const pick = (items) => items[Math.floor(Math.random() * items.length)];
+
+/** Lists the directory itself or one of its subdirectories, so that a long log does not get all the attention. */
 function filesIn(directory) {
   try {
-    return readdirSync(directory, { recursive: true });
+    const inner = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    const chosen = pick(['', ...inner.map(({ name }) => name)]);
+    return readdirSync(join(directory, chosen)).map((name) => join(chosen, name));
   } catch {
     // The broker has just renamed a directory.
     return [];
@@ -38,8 +43,7 @@ else {
   for (;;) {
     const names = filesIn(path);
     for (let count = 0; count < 10 && names.length > 0; count++) {
-      const name = names[Math.floor(Math.random() * names.length)];
-      void hold(join(path, name), Math.random() < 0.5 ? EXCLUSIVE : 0, Math.random() * 500);
+      void hold(join(path, pick(names)), Math.random() < 0.5 ? EXCLUSIVE : 0, Math.random() * 500);
     }
     await setTimeout(500);
   }

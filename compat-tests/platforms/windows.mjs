@@ -147,6 +147,7 @@ await each('soak: retention, compaction, deletions, kills and a scanner', async 
     await writing;
   }
   const counts = await workload.check();
+  assert.doesNotMatch(broker.log(), PROBLEM);
   await workload.close();
   assert.ok(counts.compacted > 0 && counts.expired > 0, JSON.stringify(counts));
   return `${kills} kills, ${scanner.log().match(/holding/g).length} files held, records: ${JSON.stringify(counts)}`;

@@ -111,7 +111,16 @@ export class Workload {
     await consumer.run({ eachMessage: async ({ message }) => void found.set(Number(message.offset), message) });
     const isExpired = async () => Number((await this.admin.fetchTopicOffsets(topic))[0].low) > lastOffset;
     const isRead = () => found.has(lastOffset) || (topic === 'expiring' && isExpired());
-    await until(`offset ${lastOffset} of ${topic}`, isRead, 120_000).finally(() => consumer.disconnect());
+    try {
+      // A soak leaves hundreds of segments, and each takes a fetch. So only a consumer that makes no progress fails.
+      while (!(await isRead())) {
+        const { size } = found;
+        const what = `offset ${lastOffset} of ${topic}, after ${size} records`;
+        await until(what, () => found.size > size || isRead(), 120_000);
+      }
+    } finally {
+      await consumer.disconnect();
+    }
     return found;
   }
 
