@@ -8,7 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
 
 ensureInstalled();
@@ -24,13 +24,14 @@ const isLong = process.argv[2] === '--long';
 const args = process.argv.slice(isLong ? 3 : 2);
 if (args[0] === '--disk') [, process.env.SAMSA_TEST_DISK] = args.splice(0, 2);
 const files = isLong && args.every((arg) => arg.startsWith('-')) ? longTests() : [];
+const temporary = process.platform === 'win32' ? { TEMP: folder } : { TMPDIR: folder };
 const run = spawnSync(process.execPath, [vitest, 'run', ...reporters, ...files, ...args], {
   cwd: root,
   stdio: ['ignore', 'inherit', 'inherit'],
-  env: { ...process.env, SAMSA_TEST_COUNTS: countsFile, TMPDIR: folder, ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}) },
+  env: { ...process.env, ...temporary, SAMSA_TEST_COUNTS: countsFile, ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}) },
 });
 const counts = readCounts();
-rmSync(folder, { recursive: true, force: true });
+rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 
 // Count a failure if vitest crashed or found no tests, so that the run does not look successful.
 const failed = run.status !== 0 && counts.failed === 0 ? 1 : counts.failed;
@@ -42,7 +43,8 @@ console.log(`${counts.passed} passed, ${failed} failed`);
  * brokers that each flush their files several times.
  */
 function inMemory() {
-  const path = '/dev/shm';
+  // Under Wine, the path gets a drive letter.
+  const path = resolve('/dev/shm');
   if (!existsSync(path)) return undefined;
   const { bavail, bsize } = statfsSync(path);
   return bavail * bsize > 4 * 1024 ** 3 ? path : undefined;

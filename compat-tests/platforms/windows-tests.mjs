@@ -25,6 +25,7 @@ run('sh', ['-c', 'cp -al "$@" || cp -a "$@"', 'sh', join(dependencies, 'node_mod
 const wine = new Wine(home);
 const env = { SAMSA_TEST_WINE: '1', NO_COLOR: '1' };
 const tests = wine.start([node, 'scripts/test.mjs', ...process.argv.slice(2)], { cwd: clone, env });
+console.log(`# To follow the output: tail -f ${tests.logPath}`);
 process.exitCode = (await tests.exited) === 0 ? 0 : 1;
 const log = tests.log().trimEnd();
 if (process.exitCode !== 0) console.log(log);

@@ -3,7 +3,7 @@
  * `bcryptprimitives.dll` and TCP keep-alive, which Node needs.
  */
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../support/scenarios.mjs';
 import { cache, once, run } from '../support/tools.mjs';
@@ -16,6 +16,7 @@ const ENVIRONMENT = {
   WINEDEBUG: '-all',
   WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
 };
+const LOCALE = '/usr/lib/locale/C.utf8';
 
 export const windowsPath = (path) => `Z:${path.replaceAll('/', '\\')}`;
 
@@ -32,6 +33,8 @@ export class Wine {
   constructor(shared) {
     this.#shared = shared;
     mkdirSync(join(shared, 'output'), { recursive: true });
+    // Without the locale that LANG names, Wine can create only files with ASCII names.
+    cpSync(LOCALE, join(this.#root, LOCALE), { recursive: true, force: false });
     once('wine-prefix', [join(cache, 'debian-wine.stamp')], join(this.#root, 'prefix'), () => {
       rmSync(join(this.#root, 'prefix'), { recursive: true, force: true });
       // Debian's installation script would put this library in place, and mark it as one of Wine's own.
@@ -78,6 +81,7 @@ export class Wine {
     const exited = new Promise((resolve) => child.once('exit', resolve));
     return {
       log,
+      logPath: path,
       isRunning,
       exited,
       /** Sends a signal, and resolves to the exit code. */

@@ -24,6 +24,7 @@ import type { DumpLogFlags } from '../../src/cli/dump-log/options.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { lacksTarAndCurl } from '../support/platform.ts';
 
 const GOLDEN = fileURLToPath(new URL('../golden/', import.meta.url));
 const LOG = '00000000000000000000.log';
@@ -107,7 +108,7 @@ describe('samsa dump-log output matches Kafka', () => {
   test.each(kafkaRuns)('with the flags $flags and $files.length input file(s)', async ({ flags, files, stdout }) => {
     const paths = files.map((file) => join(GOLDEN, file));
     const ours = await dump(paths, asFlags(flags));
-    expect(ours.stdout.replaceAll(GOLDEN, '')).toBe(stdout);
+    expect(paths.reduce((text, path, at) => text.replaceAll(path, files[at]!), ours.stdout)).toBe(stdout);
   });
 
   test('when given a comma-separated list of files, or a directory', async () => {
@@ -247,22 +248,25 @@ describe('index validation', () => {
     expect(stderr).toContain(': ok, 3 entries, followed by preallocated zeros');
   });
 
-  test('accepts the metadata log indexes that Apache Kafka 4.4 leaves preallocated after a clean shutdown', async () => {
-    const archive = join(GOLDEN, 'data-directory', '4.4.0.tar.gz');
-    execFileSync('tar', ['xzf', archive, '-C', home, 'data/__cluster_metadata-0']);
-    const directory = join(home, 'data', '__cluster_metadata-0');
-    const index = join(directory, `${name}.index`);
-    expect(statSync(index).size).toBe(10 * 1024 * 1024);
-    const { exitCode, stdout, stderr } = await dump([index, join(directory, `${name}.timeindex`)]);
-    // The offsets that Apache Kafka's tool prints for these indexes.
-    const offsets = [60, 119, 184, 241, 299, 355, 412];
-    const shown = Array.from(stdout.matchAll(/^offset: (\d+) |^timestamp: \d+ offset: (\d+)$/gm), ([, a, b]) =>
-      Number(a ?? b),
-    );
-    expect(shown).toEqual([...offsets, ...offsets]);
-    expect(exitCode).toBe(0);
-    expect(stderr.match(/: ok, 7 entries, followed by preallocated zeros/g)).toHaveLength(2);
-  });
+  test.skipIf(lacksTarAndCurl)(
+    'accepts the metadata log indexes that Apache Kafka 4.4 leaves preallocated after a clean shutdown',
+    async () => {
+      const archive = join(GOLDEN, 'data-directory', '4.4.0.tar.gz');
+      execFileSync('tar', ['xzf', archive, '-C', home, 'data/__cluster_metadata-0']);
+      const directory = join(home, 'data', '__cluster_metadata-0');
+      const index = join(directory, `${name}.index`);
+      expect(statSync(index).size).toBe(10 * 1024 * 1024);
+      const { exitCode, stdout, stderr } = await dump([index, join(directory, `${name}.timeindex`)]);
+      // The offsets that Apache Kafka's tool prints for these indexes.
+      const offsets = [60, 119, 184, 241, 299, 355, 412];
+      const shown = Array.from(stdout.matchAll(/^offset: (\d+) |^timestamp: \d+ offset: (\d+)$/gm), ([, a, b]) =>
+        Number(a ?? b),
+      );
+      expect(shown).toEqual([...offsets, ...offsets]);
+      expect(exitCode).toBe(0);
+      expect(stderr.match(/: ok, 7 entries, followed by preallocated zeros/g)).toHaveLength(2);
+    },
+  );
 
   test('prints the same transaction state names as Apache Kafka 4.4', async () => {
     const { stdout } = await dump([join(GOLDEN, 'transaction-state', '0.log')], { transactionLogDecoder: true });

@@ -3,6 +3,7 @@
  * its log directories. Whether or not startup succeeds, no record may be deleted and no non-empty partition may be
  * served as empty. All data must be available again once the correct disks are restored.
  */
+import { resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
 import { metadataVersionLevel } from '../../../src/broker/metadata/releases.ts';
@@ -125,7 +126,9 @@ describe('starting with different disks as log directories', () => {
         ['/second', nameless],
       ]),
     );
-    await expect(startOn(fs, { 'log.dirs': places.join() })).rejects.toThrow('/second has logs but no meta.properties');
+    await expect(startOn(fs, { 'log.dirs': places.join() })).rejects.toThrow(
+      `${resolve('/second')} has logs but no meta.properties`,
+    );
     await formatAgain(fs, places);
     const broker = await startOn(fs, { 'log.dirs': places.join() });
     await eventually(async () => expect(await served(broker)).toEqual(expected));
@@ -180,7 +183,7 @@ describe('starting with different disks as log directories', () => {
           expect(await served(broker), `${path}, byte ${at}`).toEqual(expected);
           await broker.stop();
         } else {
-          expect(broker.message, `${path}, byte ${at}`).toContain('/first');
+          expect(broker.message, `${path}, byte ${at}`).toContain(resolve('/first'));
           // The corrupt file is left untouched, so it can still be repaired.
           expect(diskAt(fs, '/first').get(path)).toEqual(damaged);
         }
@@ -204,7 +207,7 @@ describe('starting with different disks as log directories', () => {
       for (const [partition, records] of now) expect([partition, records]).not.toEqual([partition, new Set()]);
     } else {
       // The error names the offending directory.
-      expect(broker.message).toMatch(/\/(first|second|third)/);
+      expect(broker.message).toMatch(/[\\/](first|second|third)/);
     }
     const left = places.map((place) => diskAt(fs, place));
     for (const [index, disk] of left.entries()) {

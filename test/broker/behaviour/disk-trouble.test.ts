@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches, records as recordsOf } from '../../../protocol/records/batch.ts';
@@ -78,7 +79,7 @@ async function places(client: RawClient): Promise<[number[], number[]]> {
   const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
   const inside = (dir: string): number[] =>
     results
-      .filter(({ logDir }) => logDir === dir)
+      .filter(({ logDir }) => logDir === resolve(dir))
       .flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.partitionIndex)))
       .sort();
   return [inside('/second'), inside('/first')];
@@ -133,7 +134,7 @@ describe('log directory failures', () => {
       const wanted = (await standing(client)).map((_, index) => (broken.includes(index) ? OFFLINE : ONLINE));
       await expect.poll(() => standing(client)).toEqual(wanted);
       const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
-      expect(results.find(({ logDir }) => logDir === '/second')).toMatchObject({
+      expect(results.find(({ logDir }) => logDir === resolve('/second'))).toMatchObject({
         errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
         topics: [],
       });
@@ -202,8 +203,8 @@ describe('log directory failures', () => {
     fs.inject({ operation: 'write', path: /^\/first\/orders.*\.log$/, code: 'ENOSPC' });
     expect(await produce(client, whole[0]!, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     expect((await fatal).message).toBe(
-      'the log directory /first, which holds the metadata log, failed; the disk is full: enlarge it, or remove files that do not belong to ' +
-        'the broker; check with df -h /; then start the broker again',
+      `the log directory ${resolve('/first')}, which holds the metadata log, failed; the disk is full: enlarge it, or remove files that do not belong to ` +
+        `the broker; check with df -h ${resolve('/')}; then start the broker again`,
     );
 
     const other = new MemoryFileSystem();
@@ -215,7 +216,7 @@ describe('log directory failures', () => {
     await alone.stop();
     other.inject({ operation: 'makeDirectory', path: /^\/second$/, code: 'EROFS' });
     await expect(start(other, { 'log.dirs': '/second', 'metadata.log.dir': '/first' })).rejects.toThrow(
-      /^the log directory \/second cannot be used: EROFS: \/second; .*read-only.*; then start the broker again$/,
+      /^the log directory (\/|\w:\\)second cannot be used: EROFS: \1second; .*read-only.*; then start the broker again$/,
     );
   });
 
@@ -227,7 +228,9 @@ describe('log directory failures', () => {
     const topic = { name: 'orders', numPartitions: 1, replicationFactor: 1 };
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).not.toBe(0);
-    expect((await fatal).message).toMatch(/^the metadata log in \/first has failed: .*EIO.*; .*fsck.*; then start/);
+    expect((await fatal).message).toMatch(
+      /^the metadata log in (\/|\w:\\)first has failed: .*EIO.*; .*fsck.*; then start/,
+    );
     // With no other controller, the broker must fail the request without waiting. The clock is stopped, so any wait
     // would hang the test.
     const refused = await client.request(api.createTopics, 7, { topics: [topic] });

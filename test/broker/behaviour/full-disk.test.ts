@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -96,7 +96,9 @@ describe('when the disk is full', () => {
     await create(client, 'large');
     await fill(client, 'large');
     for (const command of ['cluster', 'doctor']) {
-      expect((await cli(port, [command])).stdout).toContain('✗ the disk of /data on broker 1 is nearly full');
+      expect((await cli(port, [command])).stdout).toContain(
+        `✗ the disk of ${resolve('/data')} on broker 1 is nearly full`,
+      );
     }
   });
 

@@ -1,6 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches, records as recordsOf } from '../../../protocol/records/batch.ts';
@@ -106,7 +106,7 @@ it('a topic can be deleted while a replica that is moving between log directorie
   const [from] = (await places(client)).logs;
 
   const firstFlush = fs.hold('sync', /-future\/.*\.log$/);
-  expect(await move(client, from === '/first' ? '/second' : '/first')).toBe(0);
+  expect(await move(client, resolve(from === resolve('/first') ? '/second' : '/first'))).toBe(0);
   await firstFlush;
   await produce(client, 'copied last, while appends wait');
   fs.release();

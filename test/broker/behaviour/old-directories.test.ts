@@ -10,6 +10,7 @@ import { alterShareOffsets, shareOffsets } from '../../../src/client/share/share
 import { Transactions } from '../../../src/client/transactions/transactions.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import * as api from '../../support/apis.ts';
+import { lacksTarAndCurl } from '../../support/platform.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const LATEST = -1;
@@ -25,45 +26,48 @@ function unpacked(name: string): string {
   return directory;
 }
 
-test.each(ARCHIVES)('every coordinator works on the data directory %s, before and after a restart', async (name) => {
-  const settings = {
-    'log.retention.ms': '-1',
-    'offsets.topic.num.partitions': '2',
-    'transaction.state.log.num.partitions': '2',
-    'share.coordinator.state.topic.num.partitions': '2',
-  };
-  let samsa = await startTestBroker(settings, unpacked(name));
-  const featureUpdates = Object.entries(FEATURES).map(([feature, maxVersionLevel]) => ({ feature, maxVersionLevel }));
-  const upgraded = await (await samsa.connect()).request(api.updateFeatures, 2, { featureUpdates });
-  expect(upgraded).toMatchObject({ errorCode: 0 });
-  const place = { topic: 't', partition: 0 };
-  for (const offset of [1, 2]) {
-    if (offset > 1) samsa = await samsa.restart();
-    const client = samsa.broker.localClient();
-    const { cluster } = client;
-    const { topics } = await client.metadata(null);
-    const leaderless = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0));
-    expect(leaderless.map((topic) => topic.name)).toEqual([]);
+test.skipIf(lacksTarAndCurl).each(ARCHIVES)(
+  'every coordinator works on the data directory %s, before and after a restart',
+  async (name) => {
+    const settings = {
+      'log.retention.ms': '-1',
+      'offsets.topic.num.partitions': '2',
+      'transaction.state.log.num.partitions': '2',
+      'share.coordinator.state.topic.num.partitions': '2',
+    };
+    let samsa = await startTestBroker(settings, unpacked(name));
+    const featureUpdates = Object.entries(FEATURES).map(([feature, maxVersionLevel]) => ({ feature, maxVersionLevel }));
+    const upgraded = await (await samsa.connect()).request(api.updateFeatures, 2, { featureUpdates });
+    expect(upgraded).toMatchObject({ errorCode: 0 });
+    const place = { topic: 't', partition: 0 };
+    for (const offset of [1, 2]) {
+      if (offset > 1) samsa = await samsa.restart();
+      const client = samsa.broker.localClient();
+      const { cluster } = client;
+      const { topics } = await client.metadata(null);
+      const leaderless = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0));
+      expect(leaderless.map((topic) => topic.name)).toEqual([]);
 
-    // Reuse the transactional ID that was used when an older build wrote this directory.
-    const [sent] = await new Transactions('old').run(cluster, async (transaction) => {
-      await transaction.commitOffsets('transactional', [{ ...place, offset }]);
-      return transaction.send('t', [{ partition: 0, value: 'new' }]);
-    });
-    const [read] = await client.fetch({ partitions: [{ ...place, offset: 0 }], isolation: 'read_committed' });
-    expect(read!.messages.at(-1)).toMatchObject({ offset: sent!.offset });
+      // Reuse the transactional ID that was used when an older build wrote this directory.
+      const [sent] = await new Transactions('old').run(cluster, async (transaction) => {
+        await transaction.commitOffsets('transactional', [{ ...place, offset }]);
+        return transaction.send('t', [{ partition: 0, value: 'new' }]);
+      });
+      const [read] = await client.fetch({ partitions: [{ ...place, offset: 0 }], isolation: 'read_committed' });
+      expect(read!.messages.at(-1)).toMatchObject({ offset: sent!.offset });
 
-    await commitOffsets(cluster, 'plain', [{ ...place, offset }]);
-    for (const group of ['plain', 'transactional']) {
-      expect((await committedOffsets(cluster, group, [place])).get('t-0'), group).toMatchObject({ offset });
+      await commitOffsets(cluster, 'plain', [{ ...place, offset }]);
+      for (const group of ['plain', 'transactional']) {
+        expect((await committedOffsets(cluster, group, [place])).get('t-0'), group).toMatchObject({ offset });
+      }
+
+      await alterShareOffsets(cluster, 'queue', [{ ...place, offset }]);
+      expect(await shareOffsets(cluster, 'queue')).toMatchObject([{ ...place, offset }]);
     }
+  },
+);
 
-    await alterShareOffsets(cluster, 'queue', [{ ...place, offset }]);
-    expect(await shareOffsets(cluster, 'queue')).toMatchObject([{ ...place, offset }]);
-  }
-});
-
-test.each(['3.3-killed', '3.6-stopped'])(
+test.skipIf(lacksTarAndCurl).each(['3.3-killed', '3.6-stopped'])(
   'starting on the Apache Kafka data directory %s logs no warnings',
   async (name) => {
     const directory = unpacked(name);

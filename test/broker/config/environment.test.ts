@@ -201,7 +201,7 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     const KAFKA_OPTS = '-Djava.security.auth.login.config=/no/such/file';
     expect(() => loadBrokerConfig({ env: { KAFKA_OPTS } })).not.toThrow();
     expect(() => loadBrokerConfig({ env: { ...sasl, KAFKA_OPTS } })).toThrow(
-      /^\/no\/such\/file \(from KAFKA_OPTS\) cannot be read/,
+      /^\S*no.such.file \(from KAFKA_OPTS\) cannot be read/,
     );
   });
 

@@ -1,7 +1,7 @@
 /** `properties-files.json` records how Java parsed these files (generators/PropertiesFiles.java). */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { parsePropertiesFile } from '../../../src/broker/config/sources/properties-file.ts';
@@ -52,9 +52,10 @@ describe('a UTF-8 path in a properties file', () => {
     onTestFinished(() => rmSync(root, { recursive: true }));
     make(root);
     const file = join(root, 'server.properties');
-    writeFileSync(file, text(root));
+    // A backslash is an escape character in a properties file.
+    writeFileSync(file, text(root.replaceAll(sep, '/')));
     const { config, warnings } = loadBrokerConfig({ files: [file] });
-    return { logDir: config.logDirs[0]!.slice(root.length + 1), warnings };
+    return { logDir: config.logDirs[0]!.slice(root.length + 1).replaceAll(sep, '/'), warnings };
   }
   const format = (root: string, name: string): void => {
     mkdirSync(join(root, name, 'kafka'), { recursive: true });
@@ -68,7 +69,7 @@ describe('a UTF-8 path in a properties file', () => {
     });
     expect(logDir).toBe(`${LATIN_1}/kafka`);
     expect(warnings).toEqual([
-      expect.stringMatching(/ Write \/.*\/donn\\u00c3\\u00a9es\/kafka so that both use the same/),
+      expect.stringMatching(/ Write .*\/donn\\u00c3\\u00a9es\/kafka so that both use the same/),
     ]);
   });
 

@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { generate } from 'selfsigned';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -228,7 +228,9 @@ describe('samsa doctor', () => {
     // Simulate other programs filling the disk. The broker's free-space reserve is 5% of the disk.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
     const found = await problem(port);
-    expect(found.text).toBe('the disk of /data on broker 1 is nearly full: writes are being rejected, or soon will be');
+    expect(found.text).toBe(
+      `the disk of ${resolve('/data')} on broker 1 is nearly full: writes are being rejected, or soon will be`,
+    );
     expect(found.advice).toMatch(/^Delete topics/);
   });
 

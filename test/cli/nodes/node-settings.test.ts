@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -25,12 +26,7 @@ const endpoints = (listeners: readonly { name?: string; scheme?: string; host: s
 test('each node has its own ports and directories, and the first three are controllers', () => {
   const nodes = nodesOf(4, 'http.listeners=http://localhost:8082');
   expect(nodes.map(({ nodeId }) => nodeId)).toEqual([1, 2, 3, 4]);
-  expect(nodes.map(({ logDirs }) => logDirs)).toEqual([
-    ['/data/node1'],
-    ['/data/node2'],
-    ['/data/node3'],
-    ['/data/node4'],
-  ]);
+  expect(nodes.map(({ logDirs }) => logDirs)).toEqual([1, 2, 3, 4].map((id) => [resolve(`/data/node${id}`)]));
   expect(endpoints(nodes[1]!.listeners)).toEqual(['PLAINTEXT://localhost:9102', 'CONTROLLER://localhost:9103']);
   expect(endpoints(nodes[3]!.listeners)).toEqual(['PLAINTEXT://localhost:9122']);
   expect(endpoints(nodes[2]!.httpListeners)).toEqual(['http://localhost:8102']);
@@ -104,17 +100,17 @@ test('a cluster can be restarted with more nodes, but restarting it with fewer f
   expect(readMetaProperties(fs, '/data/node1')).toEqual(before);
   expect(readMetaProperties(fs, '/data/node4')).toMatchObject({ clusterId: before.clusterId, nodeId: 4 });
   await expect(formatted(3, fs)).rejects.toThrow(
-    /^\/data has the data of 4 nodes, so start 4: --brokers 4\. .* delete \/data\/node4$/,
+    /^\S*[\\/]data has the data of 4 nodes, so start 4: --brokers 4\. .* delete \S*[\\/]data[\\/]node4$/,
   );
   // The error suggests keeping three nodes, because shrinking to one node would delete two of the three controllers.
-  await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \/data\/node4$/);
+  await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \S*[\\/]data[\\/]node4$/);
   await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are controllers/);
 });
 
 test('a standalone broker refuses to start in a directory that holds cluster data', async () => {
   const fs = await formatted(3);
   expect(() => checkForNodes(fs, configOf())).toThrow(
-    '/data has the data of a cluster of 3 nodes: start it with --brokers 3',
+    `${resolve('/data')} has the data of a cluster of 3 nodes: start it with --brokers 3`,
   );
   expect(() => checkForNodes(fs, configOf('log.dirs=/data/node1'))).not.toThrow();
   await fs.remove('/data/node1');
@@ -129,5 +125,7 @@ test('a cluster refuses to start in a directory that holds standalone broker dat
     ...{ quorum: { kind: 'standalone' }, metadataVersion: NEW_CLUSTER_VERSION },
     ...{ features: new Map(), scram: [], ignoreFormatted: false },
   });
-  await expect(formatted(3, fs)).rejects.toThrow(/^\/data has the data of a single broker.* \/data\/node1\./);
+  await expect(formatted(3, fs)).rejects.toThrow(
+    /^\S*[\\/]data has the data of a single broker.* \S*[\\/]data[\\/]node1\./,
+  );
 });

@@ -2,6 +2,7 @@
  * Random operations that make a broker write every kind of file. When a storage bug is found, add the operation that
  * would have found it to `Workload.step`.
  */
+import { resolve } from 'node:path';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -247,7 +248,7 @@ export class Workload {
   async #move({ topic: name, partition }: PartitionLedger): Promise<void> {
     const client = this.#client();
     const { nodeId } = this.#world.pick((await client.metadata([])).brokers)!;
-    const dirs = [{ path: this.#world.pick(LOG_DIRS)!, topics: [{ name, partitions: [partition] }] }];
+    const dirs = [{ path: resolve(this.#world.pick(LOG_DIRS)!), topics: [{ name, partitions: [partition] }] }];
     await (await client.broker(nodeId)).send(api.alterReplicaLogDirs, { dirs });
   }
 

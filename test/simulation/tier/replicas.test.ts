@@ -3,6 +3,7 @@
  * log directories.
  */
 
+import { resolve } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -185,7 +186,7 @@ it('a replica that moves to another log directory keeps its tiered records and i
   world.written[0]!.set(await world.append(idempotent), 'once');
   await world.write(9);
   await world.tiered();
-  const path = world.log().directory.startsWith('/data') ? '/other' : '/data';
+  const path = resolve(world.log().directory.startsWith(resolve('/data')) ? '/other' : '/data');
   const dirs = [{ path, topics: [{ name: TOPIC, partitions: [0] }] }];
   const { results } = await world.within(
     (await world.within(world.client.any())).send(api.alterReplicaLogDirs, { dirs }),
