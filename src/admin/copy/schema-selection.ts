@@ -130,7 +130,7 @@ function byKey(entries: readonly Entry[]): Map<string, Entry> {
   return new Map(entries.map((entry) => [entry.record.key, entry]));
 }
 
-/** Parses a record. Returns nothing for a malformed one, which schema registries skip too. */
+/** Parses a record. Returns nothing for a malformed one, which is not copied. */
 function entryOf(record: SchemaRecord): Entry[] {
   try {
     const key = Object(parseUntrustedJson(record.key));
@@ -158,6 +158,8 @@ function entryOf(record: SchemaRecord): Entry[] {
 function subjectOf(text: unknown, defaultContext: string): string | null {
   if (typeof text !== 'string' || text.length > MAX_KEY_LENGTH) return null;
   const [, context = defaultContext, name = text] = QUALIFIED.exec(text) ?? [];
+  // The registry would take a second context for the subject's own, or for the global settings.
+  if (QUALIFIED.test(name)) throw new SyntaxError(`subject ${text} has two contexts`);
   if (name === '' || context === '*') return null;
   return context === '.' ? name : `:${context}:${name}`;
 }

@@ -157,6 +157,11 @@ export class LogOpener {
       writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
       journal: this.journalOf(home),
       diskSpace: diskSpaces?.get(home.path),
+      mirroredProducers: () =>
+        [...this.#options.logsIn(home)].reduce(
+          (sum, { config, producers }) => sum + (config.mirror === null ? 0 : producers.size),
+          0,
+        ),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       onOtherFailure: () => {

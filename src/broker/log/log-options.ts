@@ -76,6 +76,8 @@ export interface LogOptions {
   readonly journal?: Journal;
   /** Used to reject appends when the disk is nearly full. If omitted, the log can fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
+  /** Counts the producers of all mirror partitions in the same log directory. */
+  readonly mirroredProducers?: () => number;
   /** Called with the affected offset range when corruption is reported through `Log.reportCorruption`. */
   readonly onCorruption?: (from: number, to: number) => void;
   /** Called once when the disk fails. The log then rejects all operations. */

@@ -26,6 +26,8 @@ export interface SourceLeader {
   readonly epoch: number;
 }
 
+const SMALL_APPEND_BYTES = 64 * 1024;
+
 /** The data for one partition in a Fetch response from the source cluster. */
 export interface Fetched {
   readonly records: Buffer | null;
@@ -178,8 +180,12 @@ export class PartitionCopy {
     const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
     for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
       if (!this.isCurrent) return;
+      const { segmentCount } = partition.log;
       await this.append(append.records);
-      if (append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4) await sleep(this.#clock, SEGMENT_PAUSE_MS);
+      // The source can also force new segments with its timestamps and `segment.ms`.
+      const isCheapSegment = partition.log.segmentCount > segmentCount && append.records.length < SMALL_APPEND_BYTES;
+      if (isCheapSegment || append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4)
+        await sleep(this.#clock, SEGMENT_PAUSE_MS);
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');

@@ -44,6 +44,8 @@ const MAX_BACKOFF_MS = 500;
 const FIRST_LOGGED_FAILURE = 20;
 /** The delay before retrying a message that its target has rejected. */
 const REJECTED_DELAY_MS = 60_000;
+/** The pause after a rejected message, so that a topic that rejects all of them cannot keep the broker busy. */
+const REJECTED_PAUSE_MS = 100;
 /**
  * Errors that indicate that the target partition did not append the batch and would reject it again if it were resent.
  */
@@ -121,6 +123,8 @@ interface Progress {
    * message that caused the rejection.
    */
   maxMessages: number;
+  /** The monotonic time before which no batch is started. */
+  resumeMs: number;
 }
 
 export class Deliveries {
@@ -228,6 +232,8 @@ export class Deliveries {
       try {
         await permits.run(signal, () => this.#deliver(target, progress));
         failures = 0;
+        const pauseMs = progress.resumeMs - clock.monotonic();
+        if (pauseMs > 0) await sleep(clock, pauseMs, signal);
       } catch (failure) {
         if (signal.aborted) return;
         if (++failures >= FIRST_LOGGED_FAILURE) this.#warn(target, failure);
@@ -344,8 +350,11 @@ export class Deliveries {
     // producer ID resolves the resulting sequence errors.
     const isOfProducer = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.error === 'UNKNOWN_PRODUCER_ID';
     if (!isOfProducer) {
-      progress.maxMessages = ids.length === 1 ? MAX_MESSAGES : Math.ceil(ids.length / 2);
-      if (ids.length === 1) this.#postpone(target, ids[0]!, error);
+      progress.maxMessages = Math.ceil(ids.length / 2);
+      if (ids.length === 1) {
+        this.#postpone(target, ids[0]!, error);
+        progress.resumeMs = this.#ports.clock.monotonic() + REJECTED_PAUSE_MS;
+      }
     }
     await this.#log.write(() => [noDelivery(target)]);
   }
@@ -384,7 +393,15 @@ export function isMirrorTopic(image: MetadataImage, topicId: string): boolean {
 
 function newProgress(): Progress {
   const timerMs = Number.POSITIVE_INFINITY;
-  return { timer: undefined, timerMs, isRunning: false, beganMs: 0, prefetchedMs: 0, maxMessages: MAX_MESSAGES };
+  return {
+    timer: undefined,
+    timerMs,
+    isRunning: false,
+    beganMs: 0,
+    prefetchedMs: 0,
+    resumeMs: 0,
+    maxMessages: MAX_MESSAGES,
+  };
 }
 
 function noDelivery({ key }: Target): SchedulerRecord {

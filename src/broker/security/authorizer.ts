@@ -18,6 +18,7 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
@@ -27,7 +28,7 @@ import { textKey } from '../../common/collections/safe-keys.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
-import { type Configs, configResource } from '../metadata/image/image.ts';
+import { type Configs, configKey, configResource } from '../metadata/image/image.ts';
 
 export interface AuthorizerOptions {
   /**
@@ -146,9 +147,18 @@ export class Authorizer {
     this.#protectedDeadLetters = new Set();
     for (const [key, values] of configs ?? []) {
       const topic = values.get('errors.deadletterqueue.topic.name')?.trim();
-      if (topic && this.#hasAcls(ResourceType.GROUP, configResource(key).name)) this.#protectedDeadLetters.add(topic);
+      if (topic && this.#acceptsLetters(topic) && this.#hasAcls(ResourceType.GROUP, configResource(key).name))
+        this.#protectedDeadLetters.add(topic);
     }
     this.#decisions.clear();
+  }
+
+  /** A group may name any topic, and must not be able to close one that is not meant for dead letters. */
+  #acceptsLetters(topic: string): boolean {
+    const prefix = this.#options.deadLetterPrefix();
+    if (prefix !== '') return topic.startsWith(prefix);
+    const configs = this.#configs?.get(configKey(ConfigResourceType.TOPIC, topic));
+    return configs?.get('errors.deadletterqueue.group.enable')?.trim().toLowerCase() === 'true';
   }
 
   #hasAcls(resourceType: number, name: string): boolean {

@@ -10,6 +10,7 @@ import {
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
@@ -36,6 +37,7 @@ const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
  */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
+const MIN_COMPRESSED_BYTES = 1024;
 /**
  * Upper bounds on the encoding overhead of a record (length, offset and timestamp fields) and of a header (length
  * fields).
@@ -71,6 +73,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   const maxRecordsBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
   let letters: NewRecord[] = [];
   let bytes = 0;
+  let compression: CompressionType = 'none';
   let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
   for (const run of dead.runs) {
     for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) {
@@ -80,14 +83,15 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull && letters.length > 0) {
-        await send(dead, topic, letters, ports);
-        [letters, bytes] = [[], 0];
+        await send(dead, topic, letters, compression, ports);
+        [letters, bytes, compression] = [[], 0, 'none'];
       }
+      if (compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
       bytes += bytesOf(letter);
     }
   }
-  await send(dead, topic, letters, ports);
+  await send(dead, topic, letters, compression, ports);
 }
 
 /** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
@@ -163,6 +167,7 @@ function bytesOf({ key, value, headers = [] }: NewRecord): number {
 interface Originals {
   readonly byOffset: ReadonlyMap<number, Record>;
   readonly nextOffset: number;
+  readonly compression?: CompressionType;
 }
 
 /**
@@ -216,6 +221,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
     return {
       byOffset: new Map(Array.from(inlineRecords(part), (each) => [each.offset, each])),
       nextOffset: part.nextOffset,
+      compression: batch.compression,
     };
   } catch (error) {
     if (error instanceof KafkaError) return none(offset + 1);
@@ -225,7 +231,21 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   }
 }
 
-async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports: DeadLetterPorts): Promise<void> {
+/**
+ * @param compression the codec of the originals. No quota applies to dead letters, so they must not take much more
+ * space than the records for which the producer and the consumer were charged.
+ */
+async function send(
+  dead: DeadRecords,
+  name: string,
+  letters: NewRecord[],
+  compression: CompressionType,
+  ports: DeadLetterPorts,
+): Promise<void> {
+  const plain = buildBatch(letters);
+  const packed =
+    compression === 'none' || plain.length < MIN_COMPRESSED_BYTES ? plain : buildBatch(letters, { compression });
+  const batch = packed.length < plain.length ? packed : plain;
   const counts = dead.group.deadLetters;
   const produce = async (): Promise<void> => {
     const topic = ports.image().topicsByName.get(name);
@@ -233,7 +253,7 @@ async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports
     const partition = dead.partition.topicPartition.partition % topic.partitions.size;
     counts.requests++;
     try {
-      await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, buildBatch(letters));
+      await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, batch);
     } catch (error) {
       counts.failedRequests++;
       throw error;

@@ -60,6 +60,8 @@ describe('an authorizer', () => {
     const key = 'errors.deadletterqueue.topic.name';
     configs = new Map(['pay', 'open'].map((group) => [`32:${group}`, new Map([[key, `dlq.${group}`]])]));
     expect(open()).toEqual(['dlq.open', 'dlq.connect']);
+    configs = new Map([['32:pay', new Map([[key, 'orders']])]]);
+    expect(asked.isAllowed(user('eve'), WRITE, TOPIC, 'orders')).toBe(true);
   });
 
   it('allows what an ACL allows, and nothing else', () => {

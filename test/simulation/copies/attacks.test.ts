@@ -212,6 +212,66 @@ it("a source cannot replace or delete a version of the destination's own subject
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own]);
 });
 
+it("a subject with two contexts cannot reach the destination's global settings", () => {
+  const source = [
+    { key: JSON.stringify({ keytype: 'MODE', subject: ':.::.__GLOBAL:' }), value: '{"mode":"READONLY"}' },
+    { key: JSON.stringify({ keytype: 'CLEAR_SUBJECT', subject: ':.::*:' }), value: '{}' },
+  ];
+  const scope = { selectsTopic: () => false, isCopy: () => false, copiesMode: false };
+  expect(selectSchemas(source, [], scope).records).toEqual([]);
+});
+
+it('a source cannot fill the heap with producer IDs, even in several partitions', async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  await world.finish(
+    createMirrorTopic(cluster, { name: 'copy', partitions: 2, configs: new Map(), mirror: 'old', source: 'x' }),
+  );
+  const append = (partition: number, baseOffset: number, producerId: number) => {
+    const batch = buildBatch([EMPTY], { baseOffset, producerId, producerEpoch: 0, baseSequence: baseOffset });
+    return world.finish(
+      cluster.retrying(() => sendMirrorOperation(cluster, { topic: 'copy', partition }, 'append', batch)),
+    );
+  };
+  await append(0, 0, 1);
+  const { log } = world.nodes[0]!.broker.replicas.get({ topic: 'copy', partition: 0 });
+  vi.spyOn(log.producers, 'size', 'get').mockReturnValue(300_000);
+  await expect(append(1, 0, 2)).rejects.toThrow('at most 300000 producers');
+  await append(0, 1, 1);
+});
+
+it('dead letters of compressed jobs are stored compressed', async () => {
+  const world = new Sites(1);
+  const site = await world.open();
+  await world.createQueue(site);
+  const job = '0'.repeat(200_000);
+  const records = buildBatch([{ ...EMPTY, timestamp: world.time.now(), value: Buffer.from(`"${job}"`) }], {
+    compression: 'gzip',
+  });
+  const { replicas } = world.nodes[0]!.broker;
+  await world.finish(replicas.get({ topic: 'jobs', partition: 0 }).append(records, 'client'));
+  await world.work(site, () => 'reject');
+  expect(await world.deadLetters(site)).toEqual([job]);
+  expect(replicas.get({ topic: 'dlq.jobs', partition: 0 }).log.sizeInBytes).toBeLessThan(2000);
+});
+
+it('delayed messages that their topic rejects do not keep the broker busy', async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  await world.finish(
+    new Producer(cluster).send(
+      'a',
+      Array.from({ length: 100 }, () => ({ value: 'a', partition: 0, delayMs: 2000 })),
+    ),
+  );
+  const compact = { name: 'cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET };
+  await world.finish(alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name: 'a' }, [compact]));
+  await world.run(4000);
+  const failures = await world.metric('samsa_scheduler_delivery_failures_total');
+  expect(failures).toBeGreaterThan(0);
+  expect(failures).toBeLessThan(40);
+});
+
 const EMPTY = { timestamp: 0, key: null, value: null };
 
 it.each([

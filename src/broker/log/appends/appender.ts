@@ -12,7 +12,7 @@ import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
-import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
+import { adoptBatch, checkMirroredProducers, mirrorBatches } from './mirror-batches.ts';
 import type { BatchGroup, Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
@@ -101,12 +101,20 @@ export class Appender {
   readonly #clock: Clock;
   readonly #writes: DiskWrites;
   readonly #diskSpace: DiskSpace | undefined;
+  readonly #mirroredProducers: () => number;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
   #onAppended: (bytes: number, messages: number) => void = () => {};
 
-  constructor(log: LogState, clock: Clock, writes: DiskWrites, diskSpace: DiskSpace | undefined) {
+  constructor(
+    log: LogState,
+    clock: Clock,
+    writes: DiskWrites,
+    diskSpace: DiskSpace | undefined,
+    mirroredProducers = () => log.producers.size,
+  ) {
+    this.#mirroredProducers = mirroredProducers;
     this.#log = log;
     this.#clock = clock;
     this.#writes = writes;
@@ -300,6 +308,7 @@ export class Appender {
     const lastOffset = last?.lastOffset ?? baseOffset - 1;
     const info = { baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset, isDuplicate: false };
     if (last === undefined) return { pending, info, bytes: null };
+    checkMirroredProducers(this.#log, found, this.#mirroredProducers);
     if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     for (const batch of found) {

@@ -3,6 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { MAX_APPEND_OFFSETS, type MirrorOperation, mirroredProducerId } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
+import { integerKey } from '../../../common/collections/safe-keys.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';
@@ -45,6 +46,29 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     throw new KafkaError('INVALID_RECORD', `one append to ${name} cannot span ${offset - nextOffset} offsets`);
   }
   return found;
+}
+
+/** Each producer of a partition takes about 500 bytes of heap, and a source can invent one per 68 bytes. */
+const MAX_MIRRORED_PRODUCERS = 300_000;
+
+/**
+ * @param held counts the producers of all mirror partitions in the log's directory
+ * @throws POLICY_VIOLATION if the batches have too many new producers
+ */
+export function checkMirroredProducers(log: LogState, batches: readonly BatchView[], held: () => number): void {
+  const ids = batches.map(({ producerId }) => producerId).filter((id) => id >= 0);
+  const added = new Set(
+    ids
+      .map(mirroredProducerId)
+      .filter((id) => !log.producers.has(id))
+      .map(integerKey),
+  );
+  if (added.size === 0 || held() + added.size <= MAX_MIRRORED_PRODUCERS) return;
+  throw new KafkaError(
+    'POLICY_VIOLATION',
+    `cannot copy into ${log.name}: mirrors and restores may have at most ${MAX_MIRRORED_PRODUCERS} producers per log directory. ` +
+      'Wait for idle ones to expire (producer.id.expiration.ms), or copy fewer topics at a time',
+  );
 }
 
 /**
