@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { root } from '../../scripts/bootstrap.mjs';
-import { leave, step } from '../support/scenarios.mjs';
+import { leave, step, until } from '../support/scenarios.mjs';
 import { LIBRARIES, startActors } from './actors.mjs';
 
 const INSTANCES = 3;
@@ -40,6 +40,12 @@ function stop(actor) {
   return Promise.race([actor.stop().catch(() => {}), sleep(GRACE_MS)]);
 }
 
+/** Like a readiness probe. On a slow machine, instances would otherwise be replaced before they have done anything. */
+function untilReady(actor, event) {
+  const hasWorked = async () => actor.count(event) > 0 || sleep(250, false);
+  return until(event, hasWorked, GRACE_MS).catch(() => {});
+}
+
 async function runApplication(actors, library, protocol, endMs) {
   const name = `${library}.${protocol}`;
   await control('POST', '/topics', { name, numPartitions: 6 });
@@ -56,19 +62,25 @@ async function runApplication(actors, library, protocol, endMs) {
   let producer = actors.start(producing);
   const consuming = (at) => ({ do: 'consume', id: `${name}-${at}`, address, group: name, topics: name, protocol });
   const instances = Array.from({ length: INSTANCES }, (_, at) => actors.start(consuming(at)));
-  let [restarts, records] = [0, 0];
+  let [restarts, sent, records] = [0, 0, 0];
+  let pause = sleep(INSTANCE_RESTART_MS);
   for (; performance.now() < endMs; restarts++) {
-    await sleep(INSTANCE_RESTART_MS);
+    await pause;
+    pause = sleep(INSTANCE_RESTART_MS);
     const at = restarts % INSTANCES;
     await stop(instances[at]);
     records += instances[at].count('record');
     instances[at] = actors.start(consuming(at));
+    await untilReady(instances[at], 'record');
     if (at > 0) continue;
     await stop(producer);
+    sent += producer.count('sent');
     producer = actors.start(producing);
+    await untilReady(producer, 'sent');
   }
-  assert.ok(records > 0, `${name} has received nothing`);
-  console.log(`# ${name}: ${restarts} restarts, ${records} records`);
+  const errors = `last errors: ${producer.lastError() ?? 'none'}; ${instances[0].lastError() ?? 'none'}`;
+  console.log(`# ${name}: ${restarts} restarts, ${sent} records sent, ${records} received; ${errors}`);
+  return { name, records };
 }
 
 const libraries = chosen?.split(',') ?? Object.keys(LIBRARIES);
@@ -85,13 +97,14 @@ try {
     const applications = libraries.flatMap((library, at) =>
       LIBRARIES[library].protocols.map((protocol) => runApplication(processes[at], library, protocol, endMs)),
     );
-    await Promise.all([restartBrokers(), ...applications]);
+    const [results] = await Promise.all([Promise.all(applications), restartBrokers()]);
     const { findings } = await control('GET', '/findings?cleared=true');
     for (const { status, code, text } of findings) console.log(`# ${status} ${code}: ${text}`);
     assert.deepEqual(
       findings.filter(({ status }) => status === 'warning'),
       [],
     );
+    for (const { name, records } of results) assert.ok(records > 0, `${name} has received nothing`);
   });
 } catch {
   process.exitCode = 1;
