@@ -89,7 +89,7 @@ describe('a failed wait', () => {
     const transaction = await (await connectProducer(broker, 'checkout')).transaction();
     await transaction.send({ topic: 'orders', messages: values('b', 'c') });
     expect(await failedWait(broker)).toContain(
-      'cannot read the 2 records from offset 1 of orders-0, because the transaction checkout of shop (kafkajs)',
+      'cannot read the 2 records from offset 1 of orders-0, because a transaction of shop (kafkajs) with transactionalId checkout',
     );
     await transaction.commit();
     await eventually(async () => expect(await failedWait(broker)).not.toContain('open-transaction'));

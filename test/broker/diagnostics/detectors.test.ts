@@ -136,6 +136,11 @@ const retrying = (count: number, client = billing) => ({
   reads: [read({ client, rewind: { offset: 2, count, atMs: NOW } })],
 });
 const fourRuns = { reads: [0, 1, 2, 3].map(() => read({ firstOffset: 2, offset: 2, closedMs: ago(1) })) };
+const tenRuns = (stepSeconds: number): Changes => ({
+  committed: 2,
+  start: { offset: 2, restarts: 9, atMs: NOW },
+  log: { reads: Array.from({ length: 10 }, (_, i) => read({ firstOffset: 2, firstMs: ago(i * stepSeconds) })) },
+});
 const deleted = (offset: number, wasReading = false) => ({
   logStartOffset: 9,
   reads: [read({ outOfRange: { offset, logStartOffset: 9, wasReading, atMs: ago(1) } })],
@@ -217,6 +222,8 @@ const MISTAKES: [string, Changes, string][] = [
     { committed: 2, start: { offset: 2, restarts: 3, atMs: NOW }, log: fourRuns },
     'note poison-pill',
   ],
+  ['a rapid crash loop', tenRuns(3), 'warning poison-pill'],
+  ['ten hot reloads in five minutes', tenRuns(30), 'note poison-pill'],
   ['no commit', { committed: null }, 'note never-commits'],
   ['a skip over deleted records', { start: { offset: 2 }, log: deleted(2) }, 'warning deleted-before-read'],
   [

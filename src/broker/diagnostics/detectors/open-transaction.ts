@@ -38,10 +38,12 @@ function describe(
   const { producer } = transaction;
   const inGroup = reader?.groupId ? ` in group ${reader.groupId}` : '';
   const who = reader === undefined ? 'read_committed consumers' : `${nameOf(reader.client)}${inGroup}`;
+  const { endTransaction, transactionalId, transactionTimeout } = termsOf(producer?.client ?? { family: 'other' });
   const whose =
-    producer === null ? 'a transaction' : `the transaction ${producer.transactionalId} of ${nameOf(producer.client)}`;
+    producer === null
+      ? 'a transaction'
+      : `a transaction of ${nameOf(producer.client)} with ${transactionalId} ${producer.transactionalId}`;
   const isAbandoned = producer?.isConnected === false;
-  const { endTransaction, transactionalId } = termsOf(producer?.client ?? { family: 'other' });
   return [
     found(reader?.client ?? producer?.client, {
       code: 'open-transaction',
@@ -53,7 +55,7 @@ function describe(
       offset,
       text: `${who} cannot read the ${count(highWatermark - offset, 'record')} from offset ${offset} of ${partitionName(log)}, because ${whose} has been open for ${seconds(nowMs - transaction.sinceMs)}.${isAbandoned ? ' Its producer has disconnected.' : ''}`,
       advice: isAbandoned
-        ? `Call ${endTransaction} before the producer exits. The transaction is aborted when it times out, or when a producer with the same ${transactionalId} starts.`
+        ? `Call ${endTransaction} before the producer exits. The transaction is aborted after ${transactionTimeout}, or when a producer with the same ${transactionalId} starts.`
         : `End the transaction with ${endTransaction}.`,
     }),
   ];

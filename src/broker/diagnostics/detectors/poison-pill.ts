@@ -6,10 +6,12 @@ import { type Detector, found, memberReads, showRecord } from './detector.ts';
 /** Applications commonly retry a record three times. */
 const MIN_RETRIES = 4;
 const MIN_RESTARTS = 3;
+/** More runs per minute than a developer's hot reloads cause. */
+const CRASH_LOOP_RUNS = 10;
 
 /**
  * A group receives one offset again and again without getting past it, by retrying or by restarting. A crash looks like
- * a hot reload, so restarts are a note.
+ * a hot reload, so restarts are a note unless they are rapid.
  */
 export const poisonPill: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) =>
@@ -20,17 +22,17 @@ export const poisonPill: Detector = ({ groups, nowMs }) =>
       const retries = retried(reads, start, nowMs);
       const stuck = retries ?? restarted(reads, start, partition, nowMs);
       if (stuck === undefined || (committed ?? -1) > stuck.offset) return [];
-      const { offset, times } = stuck;
+      const { offset, times, isCertain } = stuck;
       const { client } = start.member;
       return found(client, {
         code: 'poison-pill',
-        status: retries === undefined ? 'note' : 'warning',
+        status: isCertain ? 'warning' : 'note',
         groupId: group.groupId,
         topic: partition.topic,
         partition: partition.partition,
         offset,
         text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it${retries === undefined ? ', and has restarted in between' : ''}.`,
-        advice: `${retries === undefined ? 'Unless you restarted it, this' : 'This'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
+        advice: `${isCertain ? 'This' : 'Unless you restarted it, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
       });
     }),
   );
@@ -42,14 +44,18 @@ function retried(reads: readonly Read[], { rejoins }: Start, nowMs: number) {
   const same = rewinds.filter(({ offset }) => offset === latest.offset);
   const retries = same.reduce((sum, { count }) => sum + count, 0);
   // Each rebalance also sends a consumer back to its committed offset.
-  return retries - rejoins >= MIN_RETRIES ? { offset: latest.offset, times: retries + same.length } : undefined;
+  if (retries - rejoins < MIN_RETRIES) return undefined;
+  return { offset: latest.offset, times: retries + same.length, isCertain: true };
 }
 
 function restarted(reads: readonly Read[], start: Start, { log }: GroupPartition, nowMs: number) {
   if (start.restarts < MIN_RESTARTS || nowMs - start.atMs > RECENT_MS || log === undefined) return undefined;
   const offset = start.offset >= 0 ? start.offset : log.logStartOffset;
-  const { length: times } = reads.filter((read) => read.firstOffset === offset && read.firstDeliveryMs !== null);
+  const runs = reads.filter((read) => read.firstOffset === offset && read.firstDeliveryMs !== null);
   // What follows the last record of a transaction is its marker, which many clients do not commit.
   const isOnlyMarker = log.isTransactional && log.highWatermark === offset + 1;
-  return times > MIN_RESTARTS && !isOnlyMarker ? { offset, times: Math.min(times, start.restarts + 1) } : undefined;
+  if (runs.length <= MIN_RESTARTS || isOnlyMarker) return undefined;
+  const times = Math.min(runs.length, start.restarts + 1);
+  const recentRuns = runs.filter(({ firstMs }) => nowMs - firstMs < RECENT_MS).length;
+  return { offset, times, isCertain: Math.min(times, recentRuns) >= CRASH_LOOP_RUNS };
 }
