@@ -30,7 +30,7 @@ export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
             {status === 'warning' ? warningIcon : helpIcon}
           </span>
           <div>
-            <p className="sentence">
+            <p className="sentence verbatim">
               <VisibleText text={text} />
             </p>
             <p className="muted">

@@ -61,7 +61,7 @@ export function Trace() {
             key={name}
             aria-label={label}
             placeholder={label}
-            disabled={isRunning}
+            readOnly={isRunning}
             value={query.get(name) ?? ''}
             onChange={({ currentTarget }) => adjust({ [name]: currentTarget.value })}
           />
