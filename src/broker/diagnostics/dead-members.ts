@@ -2,7 +2,8 @@
  * Removes a group member whose process has died as soon as another is waiting to join, instead of after its session
  * timeout (ADR 0136). A member that is removed by mistake only rejoins, as after a session timeout.
  */
-import { partitionKey } from '../../../protocol/topic-partition.ts';
+import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Connection } from '../../common/net/connection.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Collectors } from './collectors/collectors.ts';
@@ -23,11 +24,19 @@ export class DeadMembers {
   /** The latest attempt to join each group. */
   readonly #joinedMs = new WeakMap<TrackedGroup, number>();
   readonly #removed = new WeakSet<Member>();
+  /** The connections on which disconnected members have come back. */
+  readonly #returned = new WeakMap<Member, Connection>();
 
   constructor(ports: DiagnosticsPorts, collectors: Collectors, logger: Logger) {
     this.#ports = ports;
     this.#collectors = collectors;
     this.#logger = logger;
+  }
+
+  /** Call this when a request names a member. Its response may take a whole rebalance, so it cannot be waited for. */
+  named(groupId: string, memberId: string, connection: Connection): void {
+    const member = this.#collectors.members.group(groupId)?.members.get(memberId);
+    if (member?.end === 'disconnected') this.#returned.set(member, connection);
   }
 
   /** Call this before the join is handled, so that the new member can take over without a second rebalance. */
@@ -61,7 +70,7 @@ export class DeadMembers {
     const { end, endedMs, isStatic, memberId, group, client } = member;
     const nowMs = clock.monotonic();
     if (end !== 'disconnected' || isStatic || nowMs - endedMs! < GRACE_MS || this.#removed.has(member)) return;
-    if (this.#isStillFetching(member, nowMs)) return;
+    if (this.#returned.get(member)?.isClosed === false || this.#mayBeAlive(member, nowMs)) return;
     this.#removed.add(member);
     const { groupId } = group;
     const leftMs = (member.sessionTimeoutMs ?? config.groupConsumerSessionTimeoutMs) - (nowMs - member.lastRequestMs);
@@ -84,7 +93,13 @@ export class DeadMembers {
    * Another application with the same client ID may be fetching its partitions too, but a process that dies closes a
    * fetch connection at the same moment, and its successor joins a group before it fetches.
    */
-  #isStillFetching({ started, client, endedMs }: Member, nowMs: number): boolean {
+  #mayBeAlive({ started, client, endedMs }: Member, nowMs: number): boolean {
+    // Only the leaders see its fetches.
+    const isLedElsewhere = ({ topic, partition }: TopicPartition): boolean => {
+      const leader = this.#ports.image().topicsByName.get(topic)?.partitions.get(partition)?.leader;
+      return leader !== undefined && leader !== this.#ports.config.nodeId;
+    };
+    if (started.length > 0 && started.every(isLedElsewhere)) return true;
     const byPartition = this.#collectors.reads.byPartition(nowMs);
     const reads = started
       .flatMap(({ topic, partition }) => {
@@ -92,7 +107,13 @@ export class DeadMembers {
         return byPartition.get(partitionKey({ topicId, partition })) ?? [];
       })
       .filter((read) => isSameClient(read.client, client));
-    const hasClosed = reads.some(({ closedMs }) => closedMs !== null && Math.abs(closedMs - endedMs!) < GRACE_MS);
+    const isSimultaneous = (closedMs: number | null) => closedMs !== null && Math.abs(closedMs - endedMs!) < GRACE_MS;
+    if (reads.length === 0) {
+      // A standby fetches nothing, so any other connection counts.
+      const { links = [], closedMs = [] } = this.#collectors.clients.all(nowMs).find((c) => c.sender === client) ?? {};
+      return [...links].some(({ openedMs }) => openedMs <= endedMs!) && closedMs.filter(isSimultaneous).length < 2;
+    }
+    const hasClosed = reads.some(({ closedMs }) => isSimultaneous(closedMs));
     return reads.some(
       ({ closedMs, firstMs }) =>
         closedMs === null &&

@@ -93,6 +93,7 @@ export class Diagnostics implements RequestObserver {
     if (!('memberId' in request && 'groupId' in request) || typeof request.groupId !== 'string') return;
     if (!this.#isFromApplication(observed)) return;
     this.#collectors.received(observed, request.groupId, this.#ports.clock.monotonic());
+    this.#deadMembers?.named(request.groupId, String(request.memberId), observed.connection);
     const isJoin =
       observed.is(JOIN_GROUP) ||
       (observed.is(CONSUMER_GROUP_HEARTBEAT) && observed.request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH);

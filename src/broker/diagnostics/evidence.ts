@@ -165,10 +165,11 @@ export interface Bootstrap {
   readonly client: Sender;
   /** The addresses that it was given. */
   readonly advertised: readonly string[];
-  readonly groupId: string | null;
   readonly sinceMs: number;
   readonly lastMs: number;
   readonly requests: number;
+  /** How many of the requests were for its group's coordinator. */
+  readonly coordinatorRequests: number;
   readonly isConnected: boolean;
 }
 
@@ -178,7 +179,10 @@ export interface MissingTopic {
   readonly topic: string;
   readonly groupId: string | null;
   readonly sinceMs: number;
+  readonly lastMs: number;
   readonly requests: number;
+  /** The topics that the client does read. */
+  readonly consumes: readonly string[];
 }
 
 export interface Evidence {

@@ -28,6 +28,8 @@ const MAX_PARTITIONS = 20_000;
 /** Of subscribed topics and assigned partitions, which members can invent: how many are examined, and how many read. */
 const MAX_ENTRIES = 2 * MAX_PARTITIONS;
 const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
+/** Of reads, counted once for each group that has their partition. */
+const MAX_READS = 100_000;
 const MAX_TROUBLED = 100;
 const MAX_TYPO_SEARCHES = 20;
 
@@ -103,8 +105,10 @@ export class Gatherer {
     return {
       nowMs,
       settleMs: isUrgent ? 0 : SETTLE_MS,
-      groups: described.flatMap((group) =>
-        offsets.has(group.groupId) ? [this.#viewOf(group, offsets.get(group.groupId)!, logs)] : [],
+      groups: withinReadLimit(
+        described.flatMap((group) =>
+          offsets.has(group.groupId) ? [this.#viewOf(group, offsets.get(group.groupId)!, logs)] : [],
+        ),
       ),
       troubled: this.#troubled(nowMs),
       incidents,
@@ -330,6 +334,18 @@ export class Gatherer {
       history: { memberships: [...(tracked?.members.values() ?? [])], changedMs, timeout, flaps, singleCommits },
     };
   }
+}
+
+/** Leaves out the groups with the most reads to examine, until the rest have at most `MAX_READS`. */
+function withinReadLimit(groups: readonly GroupView[]): GroupView[] {
+  let left = MAX_READS;
+  return groups
+    .map((group) => ({ group, reads: group.partitions.reduce((sum, { log }) => sum + (log?.reads.length ?? 0), 0) }))
+    .sort((a, b) => a.reads - b.reads)
+    .flatMap(({ group, reads }) => {
+      left -= reads;
+      return left < 0 ? [] : [group];
+    });
 }
 
 function hasMarkers({ producers }: Partition['log']): boolean {

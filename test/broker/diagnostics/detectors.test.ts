@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { FINDING_CODES } from '../../../protocol/diagnostics.ts';
 import { detect } from '../../../src/broker/diagnostics/detectors/detect.ts';
+import { shellWord } from '../../../src/broker/diagnostics/detectors/detector.ts';
 import type * as E from '../../../src/broker/diagnostics/evidence.ts';
 import type { Sender } from '../../../src/broker/diagnostics/libraries.ts';
 import { similarTopic } from '../../../src/broker/diagnostics/similar-topic.ts';
@@ -92,7 +93,8 @@ function findings({ group, history, committed = 10, start, log, ...rest }: Chang
 }
 
 const atLatest = { skipped: 10, firstOffset: 10, firstDeliveryMs: null };
-const lookup = { client: billing, topic: 'odrers', groupId: 'invoices', sinceMs: ago(6), requests: 1 };
+const asked = { sinceMs: ago(6), lastMs: ago(6), requests: 1, consumes: [] };
+const lookup = { client: billing, topic: 'odrers', groupId: 'waiting', ...asked };
 const similar = new Map([['odrers', 'orders']]);
 const other = (topics: string[], partitions: E.MemberView['partitions']) => ({
   members: [member(), member({ memberId: 'n', client: shop, topics, partitions })],
@@ -132,8 +134,8 @@ const visits = (stepSeconds: number, stayer = membership(), isStatic = false) =>
     ),
   ],
 });
-const retrying = (count: number, client = billing) => ({
-  reads: [read({ client, rewind: { offset: 2, count, atMs: NOW } })],
+const retrying = (count: number, client = billing, offset = 2) => ({
+  reads: [read({ client, rewind: { offset, count, atMs: NOW } })],
 });
 const fourRuns = { reads: [0, 1, 2, 3].map(() => read({ firstOffset: 2, offset: 2, closedMs: ago(1) })) };
 const tenRuns = (stepSeconds: number): Changes => ({
@@ -165,7 +167,9 @@ const shortLived = (length: number, seconds = 1): Changes => ({
 const bootstrap = (changes: Partial<E.Bootstrap>): Changes => {
   const times = { sinceMs: ago(11), lastMs: ago(1), requests: 1 };
   return {
-    bootstraps: [{ client: shop, advertised: ['kafka:9092'], groupId: null, isConnected: true, ...times, ...changes }],
+    bootstraps: [
+      { client: shop, advertised: ['kafka:9092'], coordinatorRequests: 0, isConnected: true, ...times, ...changes },
+    ],
   };
 };
 
@@ -222,6 +226,7 @@ const MISTAKES: [string, Changes, string][] = [
     { committed: 2, start: { offset: 2, restarts: 3, atMs: NOW }, log: fourRuns },
     'note poison-pill',
   ],
+  ['replays without a commit', { committed: null, log: retrying(4, billing, 0) }, 'note poison-pill'],
   ['a rapid crash loop', tenRuns(3), 'warning poison-pill'],
   ['ten hot reloads in five minutes', tenRuns(30), 'note poison-pill'],
   ['no commit', { committed: null }, 'note never-commits'],
@@ -268,7 +273,7 @@ const MISTAKES: [string, Changes, string][] = [
   ['a producer that stays at the bootstrap address', bootstrap({}), 'note unreachable-address'],
   [
     'a consumer that keeps looking for its coordinator',
-    bootstrap({ groupId: 'g', requests: 3 }),
+    bootstrap({ coordinatorRequests: 3, requests: 3 }),
     'warning unreachable-address',
   ],
 ];
@@ -281,6 +286,10 @@ test.each<[string, Changes]>([
   ['a group that resumes at the end', { start: { offset: 10 }, log: { reads: [read(atLatest)] } }],
   ['one check whether a topic exists', { missingTopics: [{ ...lookup, groupId: null }], similar }],
   ['a topic that has been missing for a moment', { missingTopics: [{ ...lookup, sinceMs: ago(1) }], similar }],
+  ['a topic next to one that the client reads', { missingTopics: [{ ...lookup, consumes: ['orders'] }], similar }],
+  ['a topic next to one that the group reads', { missingTopics: [{ ...lookup, groupId: 'invoices' }], similar }],
+  ['a subscription that has been replaced', { missingTopics: [{ ...lookup, groupId: 'invoices', lastMs: ago(40) }] }],
+  ["a queue's retry topic", { missingTopics: [{ ...lookup, topic: 'samsa.retry.jobs' }] }],
   ['a member that has just joined', { group: other(['orders'], []), history: { changedMs: ago(1) } }],
   ['spare Kafka Streams threads', { group: { ...other(['orders'], []), isManaged: true } }],
   ['a short transaction', blocked(false, 1)],
@@ -328,6 +337,10 @@ test('every code has a case above and a section in the docs', () => {
   expect(new Set(MISTAKES.map(([, , finding]) => finding.split(' ')[1]))).toEqual(new Set(FINDING_CODES));
   const page = readFileSync(join(import.meta.dirname, '../../../docs/findings.md'), 'utf8');
   expect(page.match(/(?<=^### )\S+/gm)).toEqual(FINDING_CODES);
+});
+
+test('a name that a client has chosen is quoted for the shell', () => {
+  expect(['orders.v2', "it's; x"].map(shellWord)).toEqual(['orders.v2', String.raw`'it'\''s; x'`]);
 });
 
 describe('similarTopic', () => {

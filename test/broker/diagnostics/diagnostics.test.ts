@@ -180,6 +180,22 @@ describe('a trace', () => {
   });
 });
 
+test('a misspelled topic clears when its client restarts with the right one', async () => {
+  const { connect, broker, clock } = await start();
+  const lookUp = (client: RawClient, name: string) =>
+    client.request(apis.metadata, 12, { topics: [{ name }], allowAutoTopicCreation: false });
+  const first = await connect();
+  for (let i = 0; i < 3; i++) await lookUp(first, 'odrers');
+  await clock.advance(6000);
+  expect(await broker.diagnostics.findings()).toMatchObject([{ code: 'missing-topic' }]);
+  first.close();
+  await eventually(() =>
+    expect(broker.diagnostics.clients()).toContainEqual(expect.objectContaining({ clientId: 'raw', connections: 0 })),
+  );
+  await lookUp(await connect(), 'orders');
+  expect(await broker.diagnostics.findings()).toEqual([]);
+});
+
 test('a busy producer has all its requests counted, and its first rejected record reported', async () => {
   const { client, broker } = await start();
   for (let i = 0; i < 99; i++) await produce(client, 'orders', 'tea');
@@ -215,7 +231,7 @@ describe('a member whose connection has closed', () => {
     });
 
   /** Starts a group with one member, whose connection then closes. */
-  async function abandoned(settings: Record<string, string>, groupInstanceId: string | null = null) {
+  async function abandoned(settings: Record<string, string>, groupInstanceId: string | null = null, reads = true) {
     const test = await start(settings);
     await test.client.request(apis.findCoordinator, 3, { key: 'g' });
     const first = await test.connect();
@@ -223,7 +239,7 @@ describe('a member whose connection has closed', () => {
     const { memberId, generationId } = await joining;
     await first.request(apis.syncGroup, 2, { groupId: 'g', memberId, generationId });
     await first.request(apis.offsetFetch, 5, { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] });
-    await fetchOrders(first, 0);
+    if (reads) await fetchOrders(first, 0);
     const connections = () => test.broker.diagnostics.clients().find(({ clientId }) => clientId === 'raw')?.connections;
     first.close();
     await eventually(() => expect(connections()).toBe(1));
@@ -238,7 +254,7 @@ describe('a member whose connection has closed', () => {
       });
       return heartbeat();
     };
-    return { ...test, heartbeat, heartbeatAfterJoin };
+    return { ...test, memberId, heartbeat, heartbeatAfterJoin };
   }
 
   test('is removed when another joins, with a note on what production would do', async () => {
@@ -275,6 +291,19 @@ describe('a member whose connection has closed', () => {
     expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
 
+  test('stays if it has come back with a request that was not a heartbeat', async () => {
+    const { clock, connect, memberId, heartbeatAfterJoin } = await abandoned(ON);
+    await (await connect()).request(apis.syncGroup, 2, { groupId: 'g', memberId, generationId: 1 });
+    await clock.advance(2000);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
+  });
+
+  test('stays if it fetches nothing and has another connection', async () => {
+    const { clock, heartbeatAfterJoin } = await abandoned(ON, null, false);
+    await clock.advance(2000);
+    expect(await heartbeatAfterJoin()).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
+  });
+
   test("is removed if the fetches are those of its successor's other group", async () => {
     const { clock, connect, heartbeatAfterJoin } = await abandoned(ON);
     await clock.advance(2000);
@@ -306,6 +335,21 @@ describe('groups with huge subscriptions or assignments', () => {
     await form(client, 'billing', ['odrers']);
     await clock.advance(6000);
     expect((await broker.diagnostics.findings()).map(({ groupId }) => groupId)).toEqual(['billing']);
+  });
+
+  test('are left out if they have too many reads to examine', async () => {
+    const { client, broker, clock, admin } = await start();
+    await admin.createTopics([{ name: 'wide', numPartitions: 20 }]);
+    const topics = [{ topic: 'wide', partitions: numbers(20).map((partition) => ({ partition })) }];
+    // Each client ID adds 20 reads, and each group counts all 4,000. The limit is 100,000.
+    await Promise.all(numbers(200).map((at) => client.request(apis.fetch, 12, { topics }, `reader${at}`)));
+    const partitions = numbers(20).map((partition) => ({ topic: 'wide', partition }));
+    for (const at of numbers(30)) await form(client, `g${at}`, ['odrers'], partitions);
+    await form(client, 'billing', ['odrers']);
+    await clock.advance(6000);
+    const examined = (await broker.diagnostics.findings()).map(({ groupId }) => groupId);
+    expect(examined).toHaveLength(26);
+    expect(examined).toContain('billing');
   });
 
   test('get few findings if they are just small enough', async () => {

@@ -30,6 +30,10 @@ export class Client {
   readonly groups = new Set<string>();
   errors: ClientError[] = [];
   lastMs: number;
+  /** When it last went from no connection to one. What it did before then may have been another process. */
+  connectedMs: number;
+  /** When its last two connections closed. */
+  closedMs: readonly number[] = [];
   /** Requests are counted in two consecutive windows. */
   #earlier: { readonly startMs: number; readonly requests: number };
   #windowStartMs: number;
@@ -41,6 +45,7 @@ export class Client {
     this.sender = sender;
     this.principal = principal;
     this.lastMs = nowMs;
+    this.connectedMs = nowMs;
     this.#windowStartMs = nowMs;
     this.#earlier = { startMs: nowMs, requests: 0 };
   }
@@ -90,6 +95,7 @@ export class Client {
 export interface Link {
   readonly client: Client;
   readonly connection: Connection;
+  readonly openedMs: number;
   /** As the latest request had them. If either changes, the connection gets a new link. */
   readonly clientId: string;
   readonly principal: Principal;
@@ -143,6 +149,7 @@ export class ClientTable {
     const link: Link = {
       client,
       connection,
+      openedMs: nowMs,
       clientId,
       principal,
       groupId: null,
@@ -153,6 +160,7 @@ export class ClientTable {
       isClosed: false,
       unsubscribe,
     };
+    if (client.links.size === 0) client.connectedMs = nowMs;
     client.links.add(link);
     this.#links.set(connection, link);
     return link;

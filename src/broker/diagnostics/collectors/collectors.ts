@@ -155,6 +155,7 @@ export class Collectors {
   #closed(link: Link): void {
     const nowMs = this.#ports.clock.monotonic();
     link.client.lastMs = nowMs;
+    link.client.closedMs = [...link.client.closedMs.slice(-1), nowMs];
     this.reads.closed(link, nowMs);
     this.writes.closed(link, nowMs);
     for (const member of this.members.closed(link, nowMs)) this.#onAbandoned(member);

@@ -21,7 +21,7 @@ const BOOTSTRAP_APIS: ReadonlySet<string> = new Set([
 
 interface Attempt {
   advertised: readonly string[];
-  groupId: string | null;
+  coordinatorRequests: number;
   /** Null until it looks up a topic or a coordinator. */
   sinceMs: number | null;
   lastMs: number;
@@ -31,10 +31,9 @@ interface Attempt {
 export class LookupCollector {
   /** Null once the client has shown that it can connect. */
   #attempts = new WeakMap<Client, Attempt | null>();
-  readonly #missing = recent<
-    string,
-    Omit<MissingTopic, 'client'> & { readonly asker: Client; readonly lastMs: number }
-  >(MAX_MISSING);
+  readonly #missing = recent<string, Omit<MissingTopic, 'client' | 'consumes'> & { readonly asker: Client }>(
+    MAX_MISSING,
+  );
 
   /** Returns the first error of a topic. */
   metadata(
@@ -71,7 +70,7 @@ export class LookupCollector {
     client.uses(client.groups, groupId);
     const attempt = this.#attemptOf(client);
     if (attempt === null) return;
-    attempt.groupId = groupId;
+    attempt.coordinatorRequests++;
     tried(attempt, nowMs);
   }
 
@@ -79,6 +78,8 @@ export class LookupCollector {
   connected({ client }: Link): void {
     // The next application to use this client ID may be configured differently.
     if (client.links.size === 1 && this.#attempts.get(client) === null) this.#attempts.delete(client);
+    // A second connection is most likely one to an advertised address, whose name the broker does not resolve.
+    if (client.links.size > 1) this.worked(client);
   }
 
   worked(client: Client): void {
@@ -87,27 +88,26 @@ export class LookupCollector {
 
   #attemptOf(client: Client): Attempt | null {
     if (!this.#attempts.has(client))
-      this.#attempts.set(client, { advertised: [], groupId: null, sinceMs: null, lastMs: 0, requests: 0 });
+      this.#attempts.set(client, { advertised: [], coordinatorRequests: 0, sinceMs: null, lastMs: 0, requests: 0 });
     return this.#attempts.get(client) ?? null;
   }
 
   bootstraps(clients: readonly Client[]): Bootstrap[] {
     return clients.flatMap((client) => {
       const attempt = this.#attempts.get(client);
-      // A second connection is most likely one to an advertised address.
-      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0 || client.links.size > 1) return [];
+      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0) return [];
       return [{ ...attempt, sinceMs: attempt.sinceMs, client: client.sender, isConnected: client.links.size > 0 }];
     });
   }
 
   missingTopics(nowMs: number): MissingTopic[] {
     return [...this.#missing.values()]
-      .filter((missing) => isCurrent(missing, nowMs))
-      .map(({ asker, topic, groupId, sinceMs, requests }) => {
+      .filter((missing) => isCurrent(missing, nowMs) && missing.lastMs >= missing.asker.connectedMs)
+      .map(({ asker, groupId, ...lookup }) => {
         // librdkafka looks up the coordinator and the topics on different connections.
         const groups = new Set(Array.from(asker.links, (link) => link.groupId).filter((each) => each !== null));
         const only = groups.size === 1 ? [...groups][0]! : asker.groups.size === 1 ? [...asker.groups][0]! : null;
-        return { client: asker.sender, topic, groupId: groupId ?? only, sinceMs, requests };
+        return { ...lookup, client: asker.sender, groupId: groupId ?? only, consumes: [...asker.consumes] };
       });
   }
 

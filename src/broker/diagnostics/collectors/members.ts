@@ -54,7 +54,7 @@ export interface Member extends Membership {
   isPollSuspect: boolean;
   /** Some of the partitions that it was last assigned. */
   started: readonly TopicPartition[];
-  /** Hashes of its current and previous subscription. */
+  /** Hashes of its last three subscriptions, newest first. */
   subscriptions: readonly number[];
 }
 
@@ -273,11 +273,12 @@ export class MemberCollector {
 
 function subscribed(member: Member, topics: readonly string[], atMs: number): void {
   const hash = topics.reduce((sum, topic) => sum ^ javaStringHash(topic), topics.length);
-  const [current, previous] = member.subscriptions;
+  const [current, previous, oldest] = member.subscriptions;
   if (hash === current) return;
   const { group, client } = member;
-  if (hash === previous) group.flaps = [...group.flaps.slice(-MAX_ENDED), { client, atMs }];
-  member.subscriptions = current === undefined ? [hash] : [hash, current];
+  // A pattern subscription also returns to an earlier state whenever a temporary topic is deleted.
+  if (hash === previous && current === oldest) group.flaps = [...group.flaps.slice(-MAX_ENDED), { client, atMs }];
+  member.subscriptions = [hash, ...member.subscriptions.slice(0, 2)];
 }
 
 function newGroup(groupId: string, nowMs: number): TrackedGroup {

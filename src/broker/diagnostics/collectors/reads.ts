@@ -7,7 +7,7 @@ import { partitionKey } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ExchangeOf } from '../../dispatch/observation.ts';
 import type { TopicImage } from '../../metadata/image/image.ts';
-import type { Read } from '../evidence.ts';
+import { RECENT_MS, type Read } from '../evidence.ts';
 import { type DiagnosticsPorts, topicOf } from '../ports.ts';
 import type { Link } from './clients.ts';
 import { recent } from './recent.ts';
@@ -163,8 +163,10 @@ export class ReadCollector {
 
 function delivered(read: Read, atMs: number): void {
   const { offset, rewind } = read;
-  if (offset <= read.deliveredOffset)
-    read.rewind = { offset, count: rewind?.offset === offset ? rewind.count + 1 : 1, atMs };
+  if (offset <= read.deliveredOffset) {
+    const earlier = rewind?.offset === offset && atMs - rewind.atMs < RECENT_MS ? rewind.count : 0;
+    read.rewind = { offset, count: earlier + 1, atMs };
+  }
   read.deliveredOffset = offset;
   read.firstDeliveryMs ??= atMs;
 }

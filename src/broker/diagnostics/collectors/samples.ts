@@ -68,7 +68,9 @@ export class SampleCollector {
     const partitionCount = this.#ports.image().topicsById.get(topicId)?.partitions.size ?? 1;
     if (partitionCount === 1) return;
     const subject = `${topicId} ${partitionCount} ${client.key}`;
-    const sample: Sample = this.#samples.get(subject) ?? {
+    const earlier = this.#samples.get(subject);
+    // A producer that has restarted may have a new partitioner.
+    const sample: Sample = (earlier !== undefined && earlier.atMs >= client.connectedMs ? earlier : undefined) ?? {
       client: client.sender,
       topic,
       partitionCount,

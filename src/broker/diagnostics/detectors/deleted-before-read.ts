@@ -1,7 +1,7 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
-import { type GroupPartition, type GroupView, type PartitionView, RECENT_MS } from '../evidence.ts';
+import { type GroupPartition, type GroupView, type PartitionView, RECENT_MS, type Read } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { count, type Detector, type Found, found, memberReads } from './detector.ts';
+import { count, type Detector, type Found, found, withMemberReads } from './detector.ts';
 
 /** A loss cannot be undone, so it is reported for longer than other events. */
 const LOSS_MS = 10 * RECENT_MS;
@@ -9,14 +9,13 @@ const BECAUSE = 'because they were deleted before it read them';
 
 /** Records were deleted before a consumer had read them. A stopped group may be obsolete, so that is a note. */
 export const deletedBeforeRead: Detector = ({ groups, troubled, nowMs }) => [
-  ...groups.flatMap((group) => group.partitions.flatMap((partition) => ofGroup(group, partition, nowMs))),
+  ...groups.flatMap((group) => withMemberReads(group).flatMap(([each, reads]) => ofGroup(group, each, reads, nowMs))),
   ...troubled.flatMap((log) => ofReaders(log, nowMs)),
 ];
 
-function ofGroup(group: GroupView, partition: GroupPartition, nowMs: number): Found[] {
+function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Read[], nowMs: number): Found[] {
   const { groupId, members, isStable } = group;
   const { committed, log, start } = partition;
-  const reads = memberReads(group, partition);
   const skip = reads
     .flatMap(({ outOfRange }) => outOfRange ?? [])
     .findLast(({ offset, wasReading, atMs }) => nowMs - atMs < LOSS_MS && (wasReading || offset === start?.offset));

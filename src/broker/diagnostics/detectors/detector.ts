@@ -34,11 +34,14 @@ export function ownerReads({ owner, log }: GroupPartition): Read[] {
   return log.reads.filter(({ client, closedMs }) => closedMs === null && isSameClient(client, owner.client));
 }
 
-/** The reads of the group's current and recent members. Other applications with the same client ID are included. */
-export function memberReads({ history }: GroupView, { log }: GroupPartition): Read[] {
-  return (log?.reads ?? []).filter((read) =>
-    history.memberships.some(({ client }) => isSameClient(client, read.client)),
-  );
+/**
+ * Pairs each partition with the reads of the group's current and recent members. Other applications with the same
+ * client ID are included.
+ */
+export function withMemberReads({ history, partitions }: GroupView): (readonly [GroupPartition, Read[]])[] {
+  const keyOf = ({ client }: { readonly client: Sender }): string => `${client.host} ${client.clientId}`;
+  const members = new Set(history.memberships.map(keyOf));
+  return partitions.map((each) => [each, each.log?.reads.filter((read) => members.has(keyOf(read))) ?? []] as const);
 }
 
 /** Whether the group has had the same members and assignment for a while. */
@@ -48,6 +51,11 @@ export function isSettled({ isStable, history }: GroupView, { nowMs, settleMs }:
 
 export function seconds(ms: number): string {
   return ms < 120_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`;
+}
+
+/** Quotes a name that a client has chosen, for a command that the user may paste into a shell. */
+export function shellWord(name: string): string {
+  return /^[\w.:@/-]+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`;
 }
 
 export function showRecord({ topic, partition }: TopicPartition, offset: number): string {

@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type GroupPartition, RECENT_MS, type Read, type Start } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, found, memberReads, showRecord } from './detector.ts';
+import { type Detector, found, showRecord, withMemberReads } from './detector.ts';
 
 /** Applications commonly retry a record three times. */
 const MIN_RETRIES = 4;
@@ -15,11 +15,10 @@ const CRASH_LOOP_RUNS = 10;
  */
 export const poisonPill: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) =>
-    group.partitions.flatMap((partition) => {
+    withMemberReads(group).flatMap(([partition, reads]) => {
       const { start, committed } = partition;
       if (start === undefined) return [];
-      const reads = memberReads(group, partition);
-      const retries = retried(reads, start, nowMs);
+      const retries = retried(reads, start, partition, nowMs);
       const stuck = retries ?? restarted(reads, start, partition, nowMs);
       if (stuck === undefined || (committed ?? -1) > stuck.offset) return [];
       const { offset, times, isCertain } = stuck;
@@ -32,12 +31,12 @@ export const poisonPill: Detector = ({ groups, nowMs }) =>
         partition: partition.partition,
         offset,
         text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it${retries === undefined ? ', and has restarted in between' : ''}.`,
-        advice: `${isCertain ? 'This' : 'Unless you restarted it, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
+        advice: `${isCertain ? 'This' : 'Unless that is on purpose, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
       });
     }),
   );
 
-function retried(reads: readonly Read[], { rejoins }: Start, nowMs: number) {
+function retried(reads: readonly Read[], { rejoins }: Start, { committed, log }: GroupPartition, nowMs: number) {
   const rewinds = reads.flatMap(({ rewind }) => rewind ?? []).sort((a, b) => b.atMs - a.atMs);
   const [latest] = rewinds;
   if (latest === undefined || nowMs - latest.atMs > RECENT_MS) return undefined;
@@ -45,7 +44,9 @@ function retried(reads: readonly Read[], { rejoins }: Start, nowMs: number) {
   const retries = same.reduce((sum, { count }) => sum + count, 0);
   // Each rebalance also sends a consumer back to its committed offset.
   if (retries - rejoins < MIN_RETRIES) return undefined;
-  return { offset: latest.offset, times: retries + same.length, isCertain: true };
+  // An application that never commits may be replaying the topic.
+  const isCertain = committed !== null || latest.offset !== log?.logStartOffset;
+  return { offset: latest.offset, times: retries + same.length, isCertain };
 }
 
 function restarted(reads: readonly Read[], start: Start, { log }: GroupPartition, nowMs: number) {

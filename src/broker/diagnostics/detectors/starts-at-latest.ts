@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { GroupPartition } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { count, type Detector, found, ownerReads, SKEW_MS } from './detector.ts';
+import { count, type Detector, found, ownerReads, SKEW_MS, shellWord } from './detector.ts';
 
 /** A new group has started at the end of a topic that had records, and has received nothing since. */
 export const startsAtLatest: Detector = ({ groups }) =>
@@ -17,7 +17,7 @@ export const startsAtLatest: Detector = ({ groups }) =>
         groupId,
         topic,
         text: `${nameOf(client)} has skipped the ${count(skipped, 'record')} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`,
-        advice: `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: samsa group reset ${groupId} --to earliest`,
+        advice: `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: samsa group reset ${shellWord(groupId)} --to earliest`,
       });
     }),
   );

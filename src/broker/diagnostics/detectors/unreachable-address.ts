@@ -9,12 +9,12 @@ const MIN_RETRIES = 3;
  * a warning. A producer may have nothing to send.
  */
 export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
-  bootstraps.flatMap(({ client, advertised, groupId, sinceMs, lastMs, requests, isConnected }) => {
+  bootstraps.flatMap(({ client, advertised, coordinatorRequests, sinceMs, lastMs, requests, isConnected }) => {
     const isTrying = isConnected || requests >= MIN_RETRIES;
     if (!isTrying || nowMs - sinceMs < 2 * settleMs || nowMs - lastMs > 6 * RECENT_MS) return [];
     return found(client, {
       code: 'unreachable-address',
-      status: groupId !== null && requests >= MIN_RETRIES ? 'warning' : 'note',
+      status: coordinatorRequests >= MIN_RETRIES ? 'warning' : 'note',
       text: `${nameOf(client)} at ${client.host} has fetched metadata, but has not connected to the advertised address ${advertised.join(' or ')}.`,
       advice:
         'Clients use the bootstrap address only for metadata. Set advertised.listeners to an address that this client can reach. To test it, run on its machine: samsa doctor HOST:PORT',

@@ -1,6 +1,6 @@
 import type { Evidence, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { count, type Detector, type Found, found, isSettled } from './detector.ts';
+import { count, type Detector, type Found, found, isSettled, shellWord } from './detector.ts';
 
 /** One lookup of a topic may only be a check whether it exists. */
 const MIN_LOOKUPS = 3;
@@ -12,6 +12,7 @@ export const wrongTopic: Detector = (evidence) => {
   const findings = missingTopics
     .filter(({ sinceMs }) => nowMs - sinceMs >= settleMs)
     .filter(({ groupId, requests, topic }) => groupId !== null || (requests >= MIN_LOOKUPS && similar.has(topic)))
+    .filter((lookup) => !isExplained(lookup, evidence))
     .map((lookup) => missing(lookup, evidence));
   for (const group of groups) {
     if (!isSettled(group, evidence)) continue;
@@ -42,15 +43,25 @@ export const wrongTopic: Detector = (evidence) => {
       }
     }
   }
-  return findings;
+  // Queue workers subscribe to their retry topic before it exists.
+  return findings.filter(({ topic }) => !topic?.startsWith('samsa.'));
 };
+
+/** Whether the client reads the similar topic too, or its group has since stopped subscribing to the missing one. */
+function isExplained({ topic, groupId, lastMs, consumes }: MissingTopic, { groups, similar }: Evidence): boolean {
+  const group = groups.find((each) => each.groupId === groupId);
+  const isSubscribed = (name: string) => group?.members.some(({ topics }) => topics?.includes(name) ?? true) ?? false;
+  const other = similar.get(topic);
+  if (other !== undefined && (consumes.includes(other) || isSubscribed(other))) return true;
+  return group?.isStable === true && lastMs < group.history.changedMs && !isSubscribed(topic);
+}
 
 function missing(
   { client, topic, groupId }: Pick<MissingTopic, 'client' | 'topic' | 'groupId'>,
   evidence: Evidence,
 ): Found {
   const other = evidence.similar.get(topic);
-  const create = `samsa topic create ${topic}`;
+  const create = `samsa topic create ${shellWord(topic)}`;
   return found(client, {
     code: 'missing-topic',
     // An application may start before its topics are created.

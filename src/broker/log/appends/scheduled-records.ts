@@ -37,7 +37,8 @@ export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay
   const ms = !isDelay && ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
   if (Number.isFinite(ms)) return { isDelay, ms };
   const expected = isDelay ? 'such as "60000"' : 'since 1970, or a time such as "2030-01-31T09:00:00Z"';
-  const message = `header ${header.key} must be text with a number of milliseconds ${expected}, not ${JSON.stringify(text)}`;
+  // The value is not quoted, because the message also appears in traces and findings.
+  const message = `header ${header.key} must be text with a number of milliseconds ${expected}`;
   throw new KafkaError('INVALID_RECORD', message);
 }
 
