@@ -55,7 +55,8 @@ function expectNormalEnd({ app, history }: Run): void {
   const hasCrashed = app.exit !== undefined && app.exit !== 0;
   if (!hasCrashed && history.hasStarted) return;
   const what = hasCrashed ? endOf(app) : 'did not start working';
-  throw new UntestableError(`the application ${what} before any fault, unlike in the reference runs`, app.log);
+  const advice = app.exit === undefined ? '. On a busy machine, raise --timeout' : '';
+  throw new UntestableError(`the application ${what} before any fault, unlike in the reference runs${advice}`, app.log);
 }
 
 /** Restarts the application whenever it crashes or stalls, as a supervisor would. Resolves to whether it finished. */
