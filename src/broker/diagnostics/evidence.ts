@@ -179,7 +179,6 @@ export interface MissingTopic {
   readonly topic: string;
   readonly groupId: string | null;
   readonly sinceMs: number;
-  readonly lastMs: number;
   readonly requests: number;
   /** The topics that the client does read. */
   readonly consumes: readonly string[];

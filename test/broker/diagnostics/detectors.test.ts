@@ -93,7 +93,7 @@ function findings({ group, history, committed = 10, start, log, ...rest }: Chang
 }
 
 const atLatest = { skipped: 10, firstOffset: 10, firstDeliveryMs: null };
-const asked = { sinceMs: ago(6), lastMs: ago(6), requests: 1, consumes: [] };
+const asked = { sinceMs: ago(6), requests: 1, consumes: [] };
 const lookup = { client: billing, topic: 'odrers', groupId: 'waiting', ...asked };
 const similar = new Map([['odrers', 'orders']]);
 const other = (topics: string[], partitions: E.MemberView['partitions']) => ({
@@ -176,6 +176,11 @@ const bootstrap = (changes: Partial<E.Bootstrap>): Changes => {
 const MISTAKES: [string, Changes, string][] = [
   ['a new group at the end', { committed: null, log: { reads: [read(atLatest)] } }, 'note starts-at-latest'],
   ['a misspelled topic', { missingTopics: [lookup], similar }, 'warning missing-topic'],
+  [
+    'a missing topic that librdkafka leaves out of its subscription',
+    { missingTopics: [{ ...lookup, groupId: 'invoices' }] },
+    'note missing-topic',
+  ],
   ['a topic that is yet to be created', { missingTopics: [lookup] }, 'note missing-topic'],
   [
     'an empty topic next to a similar one',
@@ -288,7 +293,6 @@ test.each<[string, Changes]>([
   ['a topic that has been missing for a moment', { missingTopics: [{ ...lookup, sinceMs: ago(1) }], similar }],
   ['a topic next to one that the client reads', { missingTopics: [{ ...lookup, consumes: ['orders'] }], similar }],
   ['a topic next to one that the group reads', { missingTopics: [{ ...lookup, groupId: 'invoices' }], similar }],
-  ['a subscription that has been replaced', { missingTopics: [{ ...lookup, groupId: 'invoices', lastMs: ago(40) }] }],
   ["a queue's retry topic", { missingTopics: [{ ...lookup, topic: 'samsa.retry.jobs' }] }],
   ['a member that has just joined', { group: other(['orders'], []), history: { changedMs: ago(1) } }],
   ['spare Kafka Streams threads', { group: { ...other(['orders'], []), isManaged: true } }],

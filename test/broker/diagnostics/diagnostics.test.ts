@@ -192,7 +192,7 @@ test('a misspelled topic clears when its client restarts with the right one', as
   await eventually(() =>
     expect(broker.diagnostics.clients()).toContainEqual(expect.objectContaining({ clientId: 'raw', connections: 0 })),
   );
-  await lookUp(await connect(), 'orders');
+  await fetchOrders(await connect(), 0);
   expect(await broker.diagnostics.findings()).toEqual([]);
 });
 

@@ -31,9 +31,10 @@ interface Attempt {
 export class LookupCollector {
   /** Null once the client has shown that it can connect. */
   #attempts = new WeakMap<Client, Attempt | null>();
-  readonly #missing = recent<string, Omit<MissingTopic, 'client' | 'consumes'> & { readonly asker: Client }>(
-    MAX_MISSING,
-  );
+  readonly #missing = recent<
+    string,
+    Omit<MissingTopic, 'client' | 'consumes'> & { readonly asker: Client; readonly lastMs: number }
+  >(MAX_MISSING);
 
   /** Returns the first error of a topic. */
   metadata(
@@ -102,7 +103,7 @@ export class LookupCollector {
 
   missingTopics(nowMs: number): MissingTopic[] {
     return [...this.#missing.values()]
-      .filter((missing) => isCurrent(missing, nowMs) && missing.lastMs >= missing.asker.connectedMs)
+      .filter((missing) => isCurrent(missing, nowMs))
       .map(({ asker, groupId, ...lookup }) => {
         // librdkafka looks up the coordinator and the topics on different connections.
         const groups = new Set(Array.from(asker.links, (link) => link.groupId).filter((each) => each !== null));
@@ -119,7 +120,7 @@ export class LookupCollector {
 
 /** A client that stays connected repeats its lookup when it refreshes its metadata, by default every five minutes. */
 function isCurrent({ asker, lastMs }: { readonly asker: Client; readonly lastMs: number }, nowMs: number): boolean {
-  return nowMs - lastMs < (asker.links.size > 0 ? 6 * RECENT_MS : RECENT_MS);
+  return nowMs - lastMs < (asker.links.size > 0 && lastMs >= asker.connectedMs ? 6 * RECENT_MS : RECENT_MS);
 }
 
 function tried(attempt: Attempt, nowMs: number): void {

@@ -12,7 +12,7 @@ export const wrongTopic: Detector = (evidence) => {
   const findings = missingTopics
     .filter(({ sinceMs }) => nowMs - sinceMs >= settleMs)
     .filter(({ groupId, requests, topic }) => groupId !== null || (requests >= MIN_LOOKUPS && similar.has(topic)))
-    .filter((lookup) => !isExplained(lookup, evidence))
+    .filter((lookup) => !readsSimilar(lookup, evidence))
     .map((lookup) => missing(lookup, evidence));
   for (const group of groups) {
     if (!isSettled(group, evidence)) continue;
@@ -47,13 +47,11 @@ export const wrongTopic: Detector = (evidence) => {
   return findings.filter(({ topic }) => !topic?.startsWith('samsa.'));
 };
 
-/** Whether the client reads the similar topic too, or its group has since stopped subscribing to the missing one. */
-function isExplained({ topic, groupId, lastMs, consumes }: MissingTopic, { groups, similar }: Evidence): boolean {
-  const group = groups.find((each) => each.groupId === groupId);
-  const isSubscribed = (name: string) => group?.members.some(({ topics }) => topics?.includes(name) ?? true) ?? false;
+/** Whether the client or its group reads the similar topic, so that it has no typo, or has corrected it. */
+function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, similar }: Evidence): boolean {
   const other = similar.get(topic);
-  if (other !== undefined && (consumes.includes(other) || isSubscribed(other))) return true;
-  return group?.isStable === true && lastMs < group.history.changedMs && !isSubscribed(topic);
+  const members = groups.find((group) => group.groupId === groupId)?.members ?? [];
+  return other !== undefined && (consumes.includes(other) || members.some(({ topics }) => topics?.includes(other)));
 }
 
 function missing(
