@@ -79,8 +79,10 @@ export class LookupCollector {
   connected({ client }: Link): void {
     // The next application to use this client ID may be configured differently.
     if (client.links.size === 1 && this.#attempts.get(client) === null) this.#attempts.delete(client);
-    // A second connection is most likely one to an advertised address, whose name the broker does not resolve.
-    if (client.links.size > 1) this.worked(client);
+    // A second connection may be one to the coordinator, under a name that the broker does not resolve. It proves
+    // nothing, because librdkafka also opens one when it bootstraps again.
+    const attempt = this.#attempts.get(client);
+    if (attempt && client.links.size > 1) attempt.coordinatorRequests = 0;
   }
 
   worked(client: Client): void {
@@ -96,7 +98,8 @@ export class LookupCollector {
   bootstraps(clients: readonly Client[]): Bootstrap[] {
     return clients.flatMap((client) => {
       const attempt = this.#attempts.get(client);
-      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0) return [];
+      // A second connection is most likely one to an advertised address.
+      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0 || client.links.size > 1) return [];
       return [{ ...attempt, sinceMs: attempt.sinceMs, client: client.sender, isConnected: client.links.size > 0 }];
     });
   }
