@@ -201,7 +201,9 @@ class LogLoader {
 
   async #list(): Promise<void> {
     let names = this.#listNames();
-    if (await completeSwap(this.#storage, names, this.#logger)) names = this.#listNames();
+    if (this.#options.manifest === 'outdated') await this.#manifest?.discard(names);
+    else this.#manifest?.load(names, this.#logger);
+    if (await completeSwap(this.#storage, names, this.#manifest, this.#logger)) names = this.#listNames();
     this.#names = names;
     const withTransactions = new Set<number>();
     for (const name of names) {
@@ -238,10 +240,8 @@ class LogLoader {
     return segment;
   }
 
-  /** Loads the manifest, and compares its list with the segments that exist. */
+  /** Compares the manifest's list with the segments that exist. */
   async #checkManifest(): Promise<void> {
-    if (this.#options.manifest === 'outdated') await this.#manifest?.discard(this.#names);
-    else this.#manifest?.load(this.#names, this.#logger);
     const facts = this.#manifest?.facts;
     if (facts === undefined) return;
     if (await this.#disproves(facts)) return this.#manifest?.discard(this.#names);

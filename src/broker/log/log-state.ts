@@ -192,7 +192,7 @@ export class LogState {
   beforeTruncation(baseOffset: number, start: number): Promise<void> {
     return this.#manifestWrites.run(async () => {
       if (this.#manifest?.facts === undefined) return;
-      const { logStartOffset, mayHaveGaps, segments } = this.#facts;
+      const { logStartOffset, mayHaveGaps, segments } = this.#facts();
       await this.#manifest.write({
         logStartOffset: Math.min(logStartOffset, start),
         mayHaveGaps,
@@ -201,11 +201,12 @@ export class LogState {
     });
   }
 
-  get #facts(): LogFacts {
+  /** @param sealedAt the offset at which the active segment is about to be sealed */
+  #facts(sealedAt = Number.POSITIVE_INFINITY): LogFacts {
     const all = [...this.#segments.values()];
     const segments = all.flatMap((segment, at): LogFacts['segments'] => {
       if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
-      const isFlushed = (all[at + 1]?.baseOffset ?? Number.POSITIVE_INFINITY) <= this.#recoveryPoint;
+      const isFlushed = (all[at + 1]?.baseOffset ?? sealedAt) <= this.#recoveryPoint;
       return [[segment.baseOffset, isFlushed ? segment.sizeInBytes : 0]];
     });
     return { logStartOffset: this.#logStartOffset, mayHaveGaps: this.#mayHaveGaps, segments };
@@ -217,7 +218,7 @@ export class LogState {
     const isPlain =
       this.#segments.size === 1 && this.#logStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
     if (isPlain && this.#manifest.facts === undefined) return undefined;
-    const facts = this.#facts;
+    const facts = this.#facts();
     return this.#manifest.has(facts) ? undefined : facts;
   }
 
@@ -359,9 +360,11 @@ export class LogState {
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
     if (this.#mayHaveGaps) await this.flushTo(baseOffset);
-    // List the first segment before it has a successor. Otherwise, losing it would look like retention.
-    if (this.#segments.size === 1)
-      await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts));
+    // List the segment before it has a successor, if losing it would otherwise look like retention or compaction.
+    if (this.#segments.size === 1 || this.#mayHaveGaps) {
+      const sealedAt = this.#mayHaveGaps ? baseOffset : undefined;
+      await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts(sealedAt)));
+    }
     if (!old.isActive) await old.activate();
     // Trim the old segment's preallocated space before the next segment exists, because recovery treats
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
@@ -397,6 +400,10 @@ export class LogState {
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) this.#segments.delete(segment.baseOffset);
+    await this.#deleteLater(segments);
+  }
+
+  async #deleteLater(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) await segment.changeSuffix('.deleted');
     for (const segment of segments) {
       const timer = this.#options.clock.after(this.#config.fileDeleteDelayMs, () => {
@@ -415,18 +422,20 @@ export class LogState {
    * one (see `completeSwap`).
    */
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
-    await this.saveManifest(old);
     await cleaned.changeSuffix('.swap');
-    const removed = this.removeSegments(old);
+    // From here on, recovery completes the swap, so the manifest can list the new segment in place of the old ones.
+    await this.storage.fs.syncDirectory(this.storage.directory);
+    for (const { baseOffset } of old) this.#segments.delete(baseOffset);
     this.#segments.set(cleaned.baseOffset, cleaned);
     this.tail.dropBefore(this.#segments.higher(cleaned.baseOffset)![0]);
-    await removed;
+    for (const segment of old) this.#doomed.add(segment);
+    await this.saveManifest();
+    await this.#deleteLater(old);
     await cleaned.changeSuffix('');
     await this.storage.fs.syncDirectory(this.storage.directory);
     const merged = new Set(old.map(({ baseOffset }) => baseOffset));
     merged.delete(cleaned.baseOffset);
     await this.removeSnapshots((at) => merged.has(at));
-    this.inBackground('write the manifest of', async () => void (await this.saveManifest()));
   }
 
   /**

@@ -345,10 +345,9 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
     if (++step === STEPS / 2) bench.store.faults.capacityBytes = 0;
     return false;
   });
-  // The manifest does not list a segment that compaction is replacing (docs/storage.md), so let compaction finish.
-  await bench.run(3 * SETTLE_MS);
-  // Leave the other logs unflushed, or in the middle of a roll.
-  for (const place of existingPartitions(bench.ledger).filter(({ topic }) => topic !== 'keyed')) {
+  await bench.run(SETTLE_MS);
+  // Leave the logs unflushed, or in the middle of a roll or a compaction.
+  for (const place of existingPartitions(bench.ledger)) {
     for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
   }
   const [kill, reboot] = [bench.capture(), bench.capture()];

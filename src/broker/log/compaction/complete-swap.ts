@@ -7,6 +7,7 @@
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { offsetOfFile } from '../directories/file-names.ts';
 import { isLogFile, isSegmentFile } from '../directories/log-files.ts';
+import type { Manifest } from '../recovery/manifest.ts';
 import { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 
@@ -17,6 +18,7 @@ const SWAP = '.swap';
 export async function completeSwap(
   storage: LogStorage,
   allNames: readonly string[],
+  manifest: Manifest | undefined,
   logger: Pick<Logger, 'info'>,
 ): Promise<boolean> {
   const names = allNames.filter(isLogFile);
@@ -32,7 +34,9 @@ export async function completeSwap(
   for (const name of swaps) if (!whole.includes(name)) await remove(name);
   for (const name of removed) await remove(name);
   if (whole.length === 0) return true;
-  const [from, to] = await rangeOf(storage, whole);
+  // The manifest will rely on the renames to `.swap`, which a killed broker may not have flushed.
+  await fs.syncDirectory(directory);
+  const [from, to] = await listSwaps(storage, whole, manifest);
   for (const name of names) {
     const offset = offsetIn(name);
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
@@ -46,8 +50,12 @@ export async function completeSwap(
   return true;
 }
 
-/** Returns the range of offsets that the compacted `.swap` segments cover. */
-async function rangeOf(storage: LogStorage, swaps: readonly string[]): Promise<[number, number]> {
+/** Lists the compacted `.swap` segments in the manifest, and returns the range of offsets that they cover. */
+async function listSwaps(
+  storage: LogStorage,
+  swaps: readonly string[],
+  manifest: Manifest | undefined,
+): Promise<[number, number]> {
   let from = Number.POSITIVE_INFINITY;
   let to = Number.NEGATIVE_INFINITY;
   for (const name of swaps.filter(isLogSwap)) {
@@ -62,8 +70,10 @@ async function rangeOf(storage: LogStorage, swaps: readonly string[]): Promise<[
       suffix: SWAP,
     });
     from = Math.min(from, baseOffset);
-    to = Math.max(to, await segment.nextOffset());
+    const nextOffset = await segment.nextOffset();
+    to = Math.max(to, nextOffset);
     await segment.close();
+    await manifest?.replace(baseOffset, nextOffset, size);
   }
   return [from, to];
 }

@@ -96,6 +96,18 @@ export class Manifest {
     await this.writeOrWithdraw({ ...facts, segments: facts.segments.filter(([offset]) => !isChanging(offset)) });
   }
 
+  /** Lists a compacted segment in place of the segments from `from` up to `to`. */
+  async replace(from: number, to: number, sizeInBytes: number): Promise<void> {
+    const facts = this.#facts;
+    if (facts === undefined || this.#isOutdated) return;
+    const segments: LogFacts['segments'] = [
+      ...facts.segments.filter(([offset]) => offset < from),
+      ...(sizeInBytes === 0 ? [] : [[from, sizeInBytes] as const]),
+      ...facts.segments.filter(([offset]) => offset > from && offset >= to),
+    ];
+    await this.writeOrWithdraw({ ...facts, segments });
+  }
+
   #pathOf(name: string): string {
     return `${this.#storage.directory}/${name}`;
   }
