@@ -32,6 +32,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     settings,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
     excerpt: excerptsBy(executor),
+    excessUntilMs: new WeakMap(),
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient),
   };

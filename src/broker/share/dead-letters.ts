@@ -13,7 +13,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
-import { nextTurn } from '../../common/async/sleep.ts';
+import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Excerpt } from '../../common/records/excerpt.ts';
@@ -39,6 +39,14 @@ const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
 const MIN_COMPRESSED_BYTES = 1024;
 /**
+ * No quota applies to dead letters, and copies of compressed records can be far larger than what their producer was
+ * charged for. That excess is limited to 100 KB/s per partition of the originals, after a burst of 2 MB.
+ */
+const EXCESS_BYTES_PER_MS = 100;
+const EXCESS_BURST_MS = 20_000;
+/** The allowance for the headers that each letter adds. */
+const LETTER_BYTES = 512;
+/**
  * Upper bounds on the encoding overhead of a record (length, offset and timestamp fields) and of a header (length
  * fields).
  */
@@ -51,6 +59,8 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
   readonly excerpt: Excerpt;
+  /** For each partition, the monotonic time at which the excess of its dead letters is paid off. */
+  readonly excessUntilMs: WeakMap<Partition, number>;
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
    */
@@ -74,6 +84,15 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   let letters: NewRecord[] = [];
   let bytes = 0;
   let compression: CompressionType = 'none';
+  let chargedBytes = 0;
+  const flush = async (): Promise<void> => {
+    const excessBytes = (await send(dead, topic, letters, compression, ports)) - chargedBytes;
+    if (compression !== 'none' && excessBytes > 0) {
+      const fromMs = Math.max(ports.excessUntilMs.get(dead.partition) ?? 0, ports.clock.monotonic());
+      ports.excessUntilMs.set(dead.partition, fromMs + excessBytes / EXCESS_BYTES_PER_MS);
+    }
+    [letters, bytes, compression, chargedBytes] = [[], 0, 'none', 0];
+  };
   let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
   for (const run of dead.runs) {
     for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) {
@@ -82,16 +101,14 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
-      if (isFull && letters.length > 0) {
-        await send(dead, topic, letters, compression, ports);
-        [letters, bytes, compression] = [[], 0, 'none'];
-      }
+      if (isFull && letters.length > 0) await flush();
+      chargedBytes += LETTER_BYTES + (originals.storedBytesEach ?? 0);
       if (compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
       bytes += bytesOf(letter);
     }
   }
-  await send(dead, topic, letters, compression, ports);
+  await flush();
 }
 
 /** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
@@ -168,17 +185,21 @@ interface Originals {
   readonly byOffset: ReadonlyMap<number, Record>;
   readonly nextOffset: number;
   readonly compression?: CompressionType;
+  /** The average size of a record in the stored batch. */
+  readonly storedBytesEach?: number;
 }
 
 /**
  * Reads the original records, retrying storage errors. If retries are exhausted, the remaining records from that
  * storage tier are dead-lettered without key or value.
  */
-function awaitOriginals(
+async function awaitOriginals(
   { partition, signal }: DeadRecords,
   offset: number,
   ports: DeadLetterPorts,
 ): Promise<Originals> {
+  const pauseMs = (ports.excessUntilMs.get(partition) ?? 0) - EXCESS_BURST_MS - ports.clock.monotonic();
+  if (pauseMs > 0) await sleep(ports.clock, pauseMs, signal);
   return withRetries(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
     if (signal.aborted || !(error instanceof KafkaError)) throw error;
     const { localStartOffset } = partition.log;
@@ -222,6 +243,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
       byOffset: new Map(Array.from(inlineRecords(part), (each) => [each.offset, each])),
       nextOffset: part.nextOffset,
       compression: batch.compression,
+      storedBytesEach: batch.sizeInBytes / Math.max(batch.count, 1),
     };
   } catch (error) {
     if (error instanceof KafkaError) return none(offset + 1);
@@ -232,8 +254,8 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
 }
 
 /**
- * @param compression the codec of the originals. No quota applies to dead letters, so they must not take much more
- * space than the records for which the producer and the consumer were charged.
+ * Resolves with the size of the stored batch.
+ * @param compression the codec of the originals
  */
 async function send(
   dead: DeadRecords,
@@ -241,7 +263,7 @@ async function send(
   letters: NewRecord[],
   compression: CompressionType,
   ports: DeadLetterPorts,
-): Promise<void> {
+): Promise<number> {
   const plain = buildBatch(letters);
   const packed =
     compression === 'none' || plain.length < MIN_COMPRESSED_BYTES ? plain : buildBatch(letters, { compression });
@@ -261,6 +283,7 @@ async function send(
   };
   await withRetries(produce, dead.signal, ports.clock);
   counts.records += letters.length;
+  return batch.length;
 }
 
 function withRetries<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {

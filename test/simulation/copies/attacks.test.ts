@@ -1,5 +1,6 @@
 /** Sources, archives and unlucky timing that must not cost the destination its jobs, its schemas or its memory. */
 
+import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
@@ -253,6 +254,24 @@ it('dead letters of compressed jobs are stored compressed', async () => {
   await world.work(site, () => 'reject');
   expect(await world.deadLetters(site)).toEqual([job]);
   expect(replicas.get({ topic: 'dlq.jobs', partition: 0 }).log.sizeInBytes).toBeLessThan(2000);
+});
+
+it('dead letters that are much larger than their originals are written slowly', async () => {
+  const world = new Sites(1);
+  const site = await world.open();
+  await world.createQueue(site);
+  const record = {
+    ...EMPTY,
+    timestamp: world.time.now(),
+    value: Buffer.from(`"${randomBytes(300_000).toString('hex')}"`),
+  };
+  const records = buildBatch(Array(16).fill(record), { compression: 'zstd' });
+  const { replicas } = world.nodes[0]!.broker;
+  await world.finish(replicas.get({ topic: 'jobs', partition: 0 }).append(records, 'client'));
+  await world.work(site, () => 'reject');
+  const { log } = replicas.get({ topic: 'dlq.jobs', partition: 0 });
+  expect(log.logEndOffset).toBeLessThan(16);
+  await world.until('all are dead-lettered', () => log.logEndOffset === 16, 60_000);
 });
 
 it('delayed messages that their topic rejects do not keep the broker busy', async () => {
