@@ -275,6 +275,11 @@ const MISTAKES: [string, Changes, string][] = [
     { incidents: [{ kind: 'listener', client: shop, listener: 'L', mismatch: 'needs SASL', atMs: NOW }] },
     'warning wrong-listener',
   ],
+  [
+    'a consumer whose coordinator may be restarting',
+    bootstrap({ coordinatorRequests: 3, requests: 3, advertised: ['a:9092', 'b:9092'] }),
+    'note unreachable-address',
+  ],
   ['a producer that stays at the bootstrap address', bootstrap({}), 'note unreachable-address'],
   [
     'a consumer that keeps looking for its coordinator',
