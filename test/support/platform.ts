@@ -7,7 +7,7 @@ export const isWindows = process.platform === 'win32';
 export const isWine = process.env.SAMSA_TEST_WINE === '1';
 
 /** Windows 10 and later come with `tar` and `curl`, but Wine has neither. */
-export const lacksTarAndCurl = isWine;
+export const lacksTarAndCurl = process.env.SAMSA_TEST_WINE === '1';
 
 /** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
 export const hasSecondAddress = await new Promise<boolean>((resolve) => {
