@@ -3,10 +3,7 @@ import { createServer } from 'node:net';
 
 export const isWindows = process.platform === 'win32';
 
-/** Set by `npm run test:compat -- windows-tests`. */
-export const isWine = process.env.SAMSA_TEST_WINE === '1';
-
-/** Windows 10 and later come with `tar` and `curl`, but Wine has neither. */
+/** Windows has `tar` and `curl`, but Wine has neither. `npm run test:compat -- windows-tests` sets the variable. */
 export const lacksTarAndCurl = process.env.SAMSA_TEST_WINE === '1';
 
 /** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
