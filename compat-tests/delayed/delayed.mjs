@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { Cluster } from '../support/nodes.mjs';
 import { randomFrom } from '../support/random.mjs';
-import { until } from '../support/scenarios.mjs';
+import { leave, until } from '../support/scenarios.mjs';
 
 const { values: options } = parseArgs({
   options: {
@@ -43,7 +43,6 @@ const { default: kafkajs } = await import('kafkajs');
 const settings = ['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'];
 const cluster = new Cluster({ settings: [...settings, 'offsets.topic.num.partitions=1'], under: tmpdir() });
 let jobs;
-let consumer;
 let sampling;
 try {
   await cluster.start('samsa', 'samsa', 'samsa');
@@ -63,7 +62,7 @@ try {
   const offsets = new Float64Array(count).fill(-1);
   const lateness = [];
   let [early, repeated] = [0, 0];
-  consumer = new kafkajs.Kafka({ brokers, logLevel: 0, retry: { retries: 100, maxRetryTime: 500 } }).consumer({
+  const consumer = new kafkajs.Kafka({ brokers, logLevel: 0, retry: { retries: 100, maxRetryTime: 500 } }).consumer({
     groupId: 'reader',
     maxWaitTimeInMs: 10,
   });
@@ -123,9 +122,11 @@ try {
   console.log(`ok ${count} messages arrive once and not early, despite ${kills} kills`);
 } finally {
   clearInterval(sampling);
-  await Promise.allSettled([jobs?.close({ force: true }), consumer?.disconnect()]);
+  // The kafkajs consumer is not disconnected: after a broker was killed, that can hang or leave it reconnecting.
+  await Promise.allSettled([jobs?.close({ force: true })]);
   await cluster.end();
 }
+leave();
 
 function p99Of(values) {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.99)];

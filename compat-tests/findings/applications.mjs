@@ -11,14 +11,12 @@ import { step } from '../support/scenarios.mjs';
 import { folder } from '../support/tools.mjs';
 
 const CLIENTS = ['kafkajs', 'librdkafka', 'franz-go', 'sarama', 'kafka-python', 'aiokafka', 'platformatic'];
+const OVERSIZED = /rejected with MESSAGE_TOO_LARGE\. It has 2070 bytes/;
 /** `env` shortens a suite, and `deliberate` matches the warnings that are true. Seed 1 of Streams uses one broker. */
 const RUNS = {
   ...Object.fromEntries(CLIENTS.map((suite) => [suite, { suite, deliberate: [] }])),
-  java: {
-    suite: 'java',
-    deliberate: [/rejected with MESSAGE_TOO_LARGE\. It has \d+ bytes, and max\.message\.bytes of the topic is 1000/],
-  },
-  tools: { suite: 'tools', deliberate: [] },
+  java: { suite: 'java', deliberate: [OVERSIZED] },
+  tools: { suite: 'tools', deliberate: [OVERSIZED] },
   streams: { suite: 'streams', env: { SEEDS: '1', CLASSIC_SEEDS: '0', KILLS: '2' }, deliberate: [] },
   'streams-classic': { suite: 'streams', env: { SEEDS: '0', CLASSIC_SEEDS: '1', KILLS: '2' }, deliberate: [] },
   connect: { suite: 'connect', deliberate: [] },
