@@ -24,13 +24,20 @@ export const clientNames = Object.keys(programs);
 /** The timeout of a single poll. Workers poll repeatedly until they have received the expected records. */
 const POLL_MS = 100;
 
+/**
+ * The Java client asks its network thread for more records at the start of every poll that finds none. If records
+ * arrive at that moment, the thread fetches again, and the worker locks records that no poll has returned. So a Java
+ * worker waits for records in one long poll.
+ */
+const waitMsOf = (client) => (client === 'java' ? 30_000 : POLL_MS);
+
 export function startClient(client, address) {
   const program = programs[client](address);
   const open = new Set();
   let count = 0;
   return {
     async open(group, topics, { mode = 'explicit', limit = 0 } = {}) {
-      const worker = new Worker(program, `w${count++}`, mode, () => open.delete(worker));
+      const worker = new Worker(program, `w${count++}`, mode, waitMsOf(client), () => open.delete(worker));
       await program.ask(`open ${worker.name} ${group} ${mode} ${limit} ${topics.join(' ')}`);
       open.add(worker);
       return worker;
@@ -45,12 +52,14 @@ export function startClient(client, address) {
 class Worker {
   #program;
   #mode;
+  #waitMs;
   #onClosed;
 
-  constructor(program, name, mode, onClosed) {
+  constructor(program, name, mode, waitMs, onClosed) {
     this.name = name;
     this.#program = program;
     this.#mode = mode;
+    this.#waitMs = waitMs;
     this.#onClosed = onClosed;
   }
 
@@ -59,8 +68,8 @@ class Worker {
   }
 
   /** Polls once. Each returned record has a `seen` property of the form "value#deliveryCount". */
-  async poll() {
-    return (await this.#ask('poll', POLL_MS)).map((text) => {
+  async poll(timeoutMs = POLL_MS) {
+    return (await this.#ask('poll', timeoutMs)).map((text) => {
       const [topic, partition, offset, count, value] = text.split('/');
       return { place: `${topic}/${partition}/${offset}`, value, seen: `${value}#${count}` };
     });
@@ -69,7 +78,7 @@ class Worker {
   /** Polls until records arrive. */
   next() {
     return until('records', async () => {
-      const records = await this.poll();
+      const records = await this.poll(this.#waitMs);
       return records.length > 0 && records;
     });
   }
