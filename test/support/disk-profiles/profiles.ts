@@ -14,9 +14,13 @@ type Profile = (disk: FileSystem, scanner: Random, waits: SharingWaits) => FileS
 
 /** Each profile ends in a `PortableFileSystem`, as the real file system does. */
 const PROFILES: Readonly<Record<string, Profile>> = {
-  windows: (disk, scanner, waits) => new PortableFileSystem(new WindowsDisk(disk, { scanner }), waits),
+  windows: (disk, scanner, waits) =>
+    new PortableFileSystem(new WindowsDisk(disk, { scanner, detectsDeadlocks: true }), waits),
   'windows-no-directory-flush': (disk, scanner, waits) =>
-    new PortableFileSystem(new WindowsDisk(disk, { scanner, flushesDirectories: false }), waits),
+    new PortableFileSystem(
+      new WindowsDisk(disk, { scanner, detectsDeadlocks: true, flushesDirectories: false }),
+      waits,
+    ),
   'case-insensitive': (disk) => new PortableFileSystem(new CaseInsensitiveDisk(disk)),
 };
 

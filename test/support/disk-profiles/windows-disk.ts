@@ -19,6 +19,11 @@ export interface WindowsOptions {
   readonly scanner?: Random;
   /** If false, `syncDirectory` has no effect until the next flush of a file, which commits the file system journal. */
   readonly flushesDirectories?: boolean;
+  /**
+   * If true, a file that the caller itself keeps open causes EDEADLK, which is not retried. Otherwise a simulated history
+   * can end before the retries do, and hide the failure.
+   */
+  readonly detectsDeadlocks?: boolean;
 }
 
 const SCAN_PROBABILITY = 0.03;
@@ -30,6 +35,8 @@ interface Handle {
   refusals: number;
   /** Whether the file cannot be opened, renamed or deleted by anyone else. */
   readonly isExclusive: boolean;
+  /** Whether it was returned by `open`, and so stays open until the caller closes it. */
+  readonly isKept?: boolean;
 }
 
 export class WindowsDisk extends FileSystemLayer {
@@ -51,7 +58,7 @@ export class WindowsDisk extends FileSystemLayer {
   override async open(path: string, options?: OpenOptions): Promise<File> {
     const { file, handle } = await this.access(path, async () => {
       const opened = await this.below.open(path, options);
-      return { file: opened, handle: this.#take(path) };
+      return { file: opened, handle: this.#take(path, true) };
     });
     const flushed = async (work: Promise<void>): Promise<void> => {
       await work;
@@ -114,8 +121,8 @@ export class WindowsDisk extends FileSystemLayer {
     return operation(path);
   }
 
-  #take(path: string): Handle {
-    const handle = { key: resolve(path), refusals: Number.POSITIVE_INFINITY, isExclusive: false };
+  #take(path: string, isKept = false): Handle {
+    const handle = { key: resolve(path), refusals: Number.POSITIVE_INFINITY, isExclusive: false, isKept };
     this.#handles.add(handle);
     return handle;
   }
@@ -133,9 +140,10 @@ export class WindowsDisk extends FileSystemLayer {
   }
 
   /** Throws if any open file is in the way. */
-  #refuse(code: string, path: string, isInTheWay: (handle: Handle) => boolean): void {
+  #refuse(refusal: string, path: string, isInTheWay: (handle: Handle) => boolean): void {
     const blocking = [...this.#handles].filter(isInTheWay);
     for (const handle of blocking) if (--handle.refusals <= 0) this.#handles.delete(handle);
+    const code = this.#options.detectsDeadlocks && blocking.some(({ isKept }) => isKept) ? 'EDEADLK' : refusal;
     if (blocking.length > 0) throw Object.assign(new Error(`${code}: ${blocking[0]!.key} is open`), { code, path });
   }
 
