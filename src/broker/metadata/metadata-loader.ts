@@ -48,7 +48,7 @@ export class MetadataLoader {
   readonly #listeners: ImageListener[] = [];
   /** The leader epoch of each partition's last unclean election, keyed by `<topic ID>:<partition>`. */
   readonly #uncleanEpochs = new Map<string, number>();
-  readonly #joining: { readonly listener: ImageListener; readonly resolve: () => void }[] = [];
+  readonly #joining: (Omit<Waiter, 'isAwaited'> & { readonly listener: ImageListener })[] = [];
   #waiters: Waiter[] = [];
   #running = false;
   #failure: Error | undefined;
@@ -146,12 +146,16 @@ export class MetadataLoader {
     return new Promise((resolve, reject) => this.#waiters.push({ isAwaited, resolve, reject }));
   }
 
-  /** Resolves when `listener` has processed the current image. */
+  /** Resolves when `listener` has processed the current image, and rejects if the loader fails before that. */
   addListener(listener: ImageListener): Promise<void> {
-    return new Promise((resolve) => {
-      this.#joining.push({ listener, resolve });
-      this.#run();
+    const joined = new Promise<void>((resolve, reject) => {
+      if (this.#failure === undefined) this.#joining.push({ listener, resolve, reject });
+      else reject(this.#failure);
     });
+    // Callers need not await the result, because `onFailure` reports the failure too.
+    joined.catch(() => {});
+    this.#run();
+    return joined;
   }
 
   #replayRecord(frame: Buffer, offset: number): void {
@@ -211,9 +215,10 @@ export class MetadataLoader {
           for (const listener of this.#listeners) await listener(image, delta);
           this.#handled();
         }
-        for (let next = this.#joining.shift(); next !== undefined; next = this.#joining.shift()) {
+        for (let next = this.#joining[0]; next !== undefined; next = this.#joining[0]) {
           const image = this.#image;
           await next.listener(image, deltaBetween(emptyImage(image.clusterId), image));
+          this.#joining.shift();
           this.#listeners.push(next.listener);
           next.resolve();
           // Publish any batches committed in the meantime before adding the next listener.
@@ -263,7 +268,7 @@ export class MetadataLoader {
     const failed = new Error(what, { cause: failure });
     this.#failure = failed;
     this.#options.logger.error({ err: failure }, what);
-    for (const { reject } of this.#waiters) reject(failed);
+    for (const { reject } of [...this.#waiters, ...this.#joining.splice(0)]) reject(failed);
     this.#waiters = [];
     this.#options.onFailure(failed);
   }

@@ -63,6 +63,15 @@ describe('metadata listeners', () => {
     await expect(loading.until(upTo(0))).rejects.toThrow('a metadata listener failed');
     expect(failures[0]?.cause).toBe(failure);
   });
+
+  it('are rejected if the loader fails before they have joined, so that startup does not hang', async () => {
+    const loading = loader();
+    const failing = loading.addListener(() => Promise.reject(new Error('no')));
+    const queued = loading.addListener(() => {});
+    await expect(failing).rejects.toThrow('a metadata listener failed');
+    await expect(queued).rejects.toThrow('a metadata listener failed');
+    await expect(loading.addListener(() => {})).rejects.toThrow('a metadata listener failed');
+  });
 });
 
 describe('a metadata transaction', () => {
