@@ -58,6 +58,9 @@ async function run(source, url) {
       load.catch(() => {});
       try {
         for (let round = 0; round < 3; round++) {
+          // Without a lag, compaction can remove a key's last record before it is copied (docs/backup.md). The first two
+          // backups run without one, because the third replaces their last records.
+          if (round === 2) await samsa(broker, 'topic', 'alter', 'state', '-c', 'min.compaction.lag.ms=3600000');
           const wanted = committed.length + 5;
           await Promise.race([load, until('more transactions', () => committed.length >= wanted, 120_000)]);
           completeBeforeLast = committed.length;

@@ -81,6 +81,8 @@ export interface Backup extends ClusterState {
   readonly delayedMessages?: number;
   /** Whether topics were selected, in which case the scheduler's log has no messages for the others. */
   readonly isSelection?: boolean;
+  /** The cut offsets were read between this time and the time in the ID. Earlier versions did not record it. */
+  readonly cutAfterMs?: number;
 }
 
 export interface Checkpoint {

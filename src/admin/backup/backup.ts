@@ -47,7 +47,15 @@ import {
 } from './archive.ts';
 import { awaitCommitMarkers } from './cluster-log.ts';
 import { readClusterState, unlessRefused, type Warn } from './cluster-state.ts';
-import { copyLog, emptyLog, hasDiverged, type LogRange, mayMissTombstones, startingAt } from './copy-log.ts';
+import {
+  copyLog,
+  emptyLog,
+  hasDiverged,
+  isCompacted,
+  type LogRange,
+  mayMissTombstones,
+  startingAt,
+} from './copy-log.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
 export interface BackupOptions extends TransferOptions {
@@ -122,6 +130,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   if (state.offsets.some(({ isShareGroup }) => isShareGroup))
     topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
   if (isSelection) await reportUnselected(cluster, names, state, account);
+  const cutAfterMs = Math.floor(cluster.ports.clock.now());
   const jobs = await captureOffsets(cluster, topics);
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
@@ -178,6 +187,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
       omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
   }
   const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
+  reportCompaction(included, cluster.ports.clock.now() - cutAfterMs, account);
   const delayedMessages = hasScheduler(included) ? 0 : pending;
   const backup = {
     id: backupId(timeMs),
@@ -185,6 +195,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
     topics: archivedTopics(included),
     delayedMessages,
     isSelection,
+    cutAfterMs,
     ...state,
   };
   await commit(archive, backup);
@@ -310,6 +321,22 @@ async function reportUnselected(cluster: Cluster, names: readonly string[], stat
   const others = new Set((await userTopicNames(cluster)).filter((name) => !selected.has(name)));
   if (others.size > 0) account.note(`--topics does not select ${someOf(others)}`);
   incompleteQueues(state.offsets, state.groupConfigs, (topic) => others.has(topic)).forEach(account.omit);
+}
+
+/**
+ * Compaction can remove a key's last record below the cut offset before it is copied, if the key was written again. The
+ * protocol does not show whether that happened.
+ */
+function reportCompaction(topics: readonly Topic[], durationMs: number, account: Account): void {
+  const exposed = topics.filter(
+    ({ role, configs }) =>
+      role === 'data' && isCompacted(configs) && Number(configs['min.compaction.lag.ms'] ?? 0) <= durationMs,
+  );
+  if (exposed.length === 0) return;
+  account.note(
+    `keys of ${someOf(exposed.map(({ name }) => name))} that were written during this backup may be stale or missing in it, ` +
+      'if compaction ran. To prevent that, set min.compaction.lag.ms to more than a backup takes',
+  );
 }
 
 /** If the scheduler is unavailable, this only warns, so that the backup can proceed. */

@@ -39,8 +39,11 @@ const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
  * exist.
  */
 export function mayMissTombstones(configs: Readonly<Record<string, string>>, ageMs: number): boolean {
-  const isCompacted = configs['cleanup.policy']?.includes('compact') === true;
-  return isCompacted && ageMs >= Number(configs['delete.retention.ms'] ?? DEFAULT_DELETE_RETENTION_MS);
+  return isCompacted(configs) && ageMs >= Number(configs['delete.retention.ms'] ?? DEFAULT_DELETE_RETENTION_MS);
+}
+
+export function isCompacted(configs: Readonly<Record<string, string>>): boolean {
+  return configs['cleanup.policy']?.includes('compact') === true;
 }
 
 /**

@@ -113,20 +113,30 @@ export async function backupSource(
     );
   }
   const isAfter = (id: string): boolean => atMs !== undefined && backupTimeMs(id) > atMs;
-  const id = backupId ?? ids.find(isAfter) ?? ids.at(-1)!;
-  const backup = await archive.readBackup(id);
+  const first = await archive.readBackup(backupId ?? ids.find(isAfter) ?? ids.at(-1)!);
+  // If a backup read its cut offsets around the point in time, they may be on either side of it.
+  const isDuring = isAfter(first.id) && (first.cutAfterMs ?? Number.POSITIVE_INFINITY) <= atMs!;
+  const nextId = isDuring && backupId === undefined ? ids[ids.indexOf(first.id) + 1] : undefined;
+  const backup = nextId === undefined ? first : await archive.readBackup(nextId);
+  const { id } = backup;
   const previousId = atMs === undefined || backupId !== undefined ? undefined : ids[ids.indexOf(id) - 1];
   const previous = previousId === undefined ? undefined : await archive.readBackup(previousId);
   const earlier = isAfter(id) ? previous : backup;
   const warnings: string[] = [];
   if (atMs !== undefined && atMs > backupTimeMs(id)) {
     warnings.push(`backup ${id} was taken before the requested time, and has no later records`);
+  } else if (isDuring && nextId === undefined) {
+    warnings.push(`backup ${id} began before the requested time, and may lack the last records before it`);
   }
   const { delayedMessages = 0 } = backup;
   if (delayedMessages > 0) {
     warnings.push(`backup ${id} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
   }
-  const topics = mergeTopics(archive, backup, previous, isAfter(id));
+  const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
+    nextId === undefined
+      ? topic
+      : { ...topic, partitions: topic.partitions.map((each) => ({ ...each, earlierOffset: 0 })) },
+  );
   return {
     backupId: id,
     topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),

@@ -103,4 +103,5 @@ export const BACKUP_SHAPE = object({
   users: list(text),
   delayedMessages: optional(count),
   isSelection: optional(flag),
+  cutAfterMs: optional(count),
 });

@@ -123,6 +123,40 @@ test('a point-in-time restore can stop partway through a batch, and restores gro
   expect(await read('orders')).toHaveLength(4);
 });
 
+test('a restore to a time at which a backup was reading its offsets is exact, or warns', async () => {
+  const { broker, cluster, read } = await startNode({ topics: { orders: 2 } });
+  const store = new DirectoryStore(new NodeFileSystem(), temporaryDirectory(), 'store');
+  const startMs = broker.clock.now() - 60_000;
+  const { signal } = new AbortController();
+  const write = (partition: number, ms: number) =>
+    broker.produce('orders', [{ partition, value: `v${ms}`, timestamp: startMs + ms }]);
+  const restoreAs = (name: string) =>
+    restore(cluster, store, { signal, topics: ['orders'], atMs: startMs + 50, renames: new Map([['orders', name]]) });
+  // The first backup takes from 0 to 100 ms to read its offsets: partition 0 early, and partition 1 late.
+  await write(0, -10);
+  await write(1, 70);
+  const now = vi.spyOn(cluster.ports.clock, 'now');
+  now.mockReturnValueOnce(startMs).mockReturnValue(startMs + 100);
+  await takeBackup(cluster, store, { signal });
+  now.mockRestore();
+  await write(0, 40);
+  await write(0, 60);
+  expect((await restoreAs('early')).warnings.join()).toContain('may lack the last records');
+  await takeBackup(cluster, store, { signal });
+  expect((await restoreAs('exact')).warnings).toEqual([]);
+  expect(await read('exact')).toEqual(['0:0:v-10', '0:1:v40']);
+});
+
+test('a backup names the topics that compaction can change while they are copied', async () => {
+  const { json } = await startNode({ topics: { orders: 1 } });
+  await json('topic', 'create', 'exposed', '-c', 'cleanup.policy=compact');
+  await json('topic', 'create', 'safe', '-c', 'cleanup.policy=compact', '-c', 'min.compaction.lag.ms=3600000');
+  const { notCopied } = await json('backup', '--to', temporaryDirectory());
+  expect(notCopied.filter((line: string) => line.includes('compaction'))).toEqual([
+    expect.stringMatching(/^keys of exposed that .* set min\.compaction\.lag\.ms/),
+  ]);
+});
+
 test('verify, restore and prune report a damaged or missing backup object without modifying anything', async () => {
   const { broker, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();
