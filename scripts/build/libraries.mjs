@@ -141,6 +141,9 @@ function settings(imported) {
       // a bundled copy.
       'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"',
     },
+    // Keep the package small. Names stay, so stack traces remain readable, and Node prints only a short line with them.
+    minifyWhitespace: true,
+    lineLimit: 200,
     legalComments: 'none',
     metafile: true,
     logLevel: 'error',
