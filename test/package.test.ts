@@ -36,10 +36,12 @@ test('the koffi binaries have the same version as the koffi package that the tes
 test('bundled libraries do not require optional packages, which Node.js would look for in parent directories', () => {
   const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
   // Ignore `require` calls inside strings: Ajv has them in the standalone code that it can generate, and the AWS SDK
-  // has them in error messages about optional signers.
+  // has them in error messages about optional signers. The build wraps long lines, also inside strings.
   const required = files.flatMap((file) =>
     Array.from(
-      read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.]|by calling \[)require\("([^."][^"]*)"\)/g),
+      read(`dist/libraries/${file}`)
+        .replaceAll('\\\n', '')
+        .matchAll(/(?<!['`\w.]|by calling \[)require\(\s*"([^."][^"]*)"\s*\)/g),
       ([, name]) => name!,
     ),
   );
