@@ -20,10 +20,11 @@ import { committedValues } from '../support/read-committed.mjs';
 import { leave, step, until } from '../support/scenarios.mjs';
 import { clients, designs, ORDERS } from './applications.mjs';
 
+const common = Object.keys(designs).filter((name) => designs[name].only === undefined);
 const { values: options } = parseArgs({
   options: {
     clients: { type: 'string', default: Object.keys(clients).join() },
-    designs: { type: 'string', default: Object.keys(designs).join() },
+    designs: { type: 'string', default: common.join() },
     versions: { type: 'string', default: 'buggy,fixed' },
   },
 });

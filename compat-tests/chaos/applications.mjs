@@ -7,7 +7,7 @@ export const ORDERS = Array.from({ length: 8 }, (_, index) => `order-${index + 1
 
 /**
  * For each design, what its buggy version does wrong, and the `problem` that must be reported. `judge` is how a user
- * would state the expected result; it says nothing about faults.
+ * would state the expected result; it says nothing about faults. `only` lists the clients of each version, if not all.
  */
 export const designs = {
   'commit-first': { bug: 'commits before processing', problem: 'lost' },
@@ -20,6 +20,21 @@ export const designs = {
     bug: 'commits offsets outside the transaction',
     problem: 'duplicated',
     judge: 'exactly-once',
+  },
+  // The commit does not block, so the application works on until the signal arrives.
+  'async-commit': {
+    bug: 'commits asynchronously before a fast database write',
+    problem: 'check-failed',
+    judge: 'check',
+    only: { buggy: ['librdkafka'], fixed: ['librdkafka'] },
+  },
+  // Both take a new transactional ID at each start. That is correct if the offsets are sent with the group's generation
+  // (KIP-447), which kafkajs cannot do.
+  'unique-id': {
+    bug: 'does not fence its old instance',
+    problem: 'duplicated',
+    judge: 'exactly-once',
+    only: { buggy: ['kafkajs'], fixed: ['librdkafka'] },
   },
 };
 

@@ -10,9 +10,10 @@ const isBuggy = version === 'buggy';
 const { KAFKA_BOOTSTRAP_SERVERS, SESSION_TIMEOUT_MS = 30_000, DATABASE } = process.env;
 const kafka = new kafkajs.Kafka({ brokers: KAFKA_BOOTSTRAP_SERVERS.split(','), logLevel: kafkajs.logLevel.ERROR });
 const consumer = kafka.consumer({ groupId: 'billing', sessionTimeout: Number(SESSION_TIMEOUT_MS) });
+const transactionalId = { 'outside-transaction': 'billing', 'unique-id': randomUUID() }[design];
 const producer = kafka.producer({
   createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
-  ...(design === 'outside-transaction' && { transactionalId: 'billing', maxInFlightRequests: 1, idempotent: true }),
+  ...(transactionalId !== undefined && { transactionalId, maxInFlightRequests: 1, idempotent: true }),
 });
 
 async function send({ key, value }, through = producer) {
@@ -71,20 +72,21 @@ const handlers = {
     }
     await commit(next);
   },
-  async 'outside-transaction'(orders, next) {
+  async 'outside-transaction'(orders, next, commitsOutside = isBuggy) {
     // Exit on any error, so that the next instance aborts the transaction and resumes from the committed offsets.
     try {
       const transaction = await producer.transaction();
       for (const order of orders) await send(order, transaction);
       const topics = [{ topic: next.topic, partitions: [next] }];
-      if (!isBuggy) await transaction.sendOffsets({ consumerGroupId: 'billing', topics });
+      if (!commitsOutside) await transaction.sendOffsets({ consumerGroupId: 'billing', topics });
       await transaction.commit();
-      if (isBuggy) await commit(next);
+      if (commitsOutside) await commit(next);
     } catch (error) {
       console.error(error);
       process.exit(1);
     }
   },
+  'unique-id': (orders, next) => handlers['outside-transaction'](orders, next, false),
 };
 
 consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.exit(1));

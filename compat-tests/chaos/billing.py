@@ -19,7 +19,8 @@ if "SESSION_TIMEOUT_MS" in os.environ:
 if "GROUP_PROTOCOL" in os.environ:
     settings["group.protocol"] = os.environ["GROUP_PROTOCOL"]
 consumer = Consumer(common | settings)
-producer = Producer(common | ({"transactional.id": "billing"} if design == "outside-transaction" else {}))
+transactional_id = {"outside-transaction": "billing", "unique-id": str(uuid.uuid4())}.get(design)
+producer = Producer(common | ({"transactional.id": transactional_id} if transactional_id else {}))
 is_running = True
 flush_at = None
 
@@ -86,13 +87,26 @@ def no_flush_on_exit(orders):
         send(order)
 
 
+def store(order, name):
+    time.sleep(0.01)
+    draft = Path(os.environ["DATABASE"], f".{uuid.uuid4()}")
+    draft.write_bytes(order.key())
+    draft.rename(draft.with_name(name))
+
+
 def database(orders):
     for order in orders:
-        time.sleep(0.01)
-        draft = Path(os.environ["DATABASE"], f".{uuid.uuid4()}")
-        draft.write_bytes(order.key())
-        draft.rename(draft.with_name(str(uuid.uuid4()) if is_buggy else order.key().decode()))
+        store(order, str(uuid.uuid4()) if is_buggy else order.key().decode())
     commit()
+
+
+def async_commit(orders):
+    for order in orders:
+        if is_buggy:
+            consumer.commit(order)
+        store(order, order.key().decode())
+        if not is_buggy:
+            consumer.commit(order)
 
 
 def outside_transaction(orders):
@@ -107,8 +121,10 @@ def outside_transaction(orders):
         commit()
 
 
+unique_id = outside_transaction
+
 signal.signal(signal.SIGTERM, stop)
-if design == "outside-transaction":
+if transactional_id:
     producer.init_transactions()
 consumer.subscribe(["orders"])
 handle = globals()[design.replace("-", "_")]

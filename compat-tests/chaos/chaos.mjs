@@ -130,9 +130,10 @@ function expectNoBug(name, flags, command) {
   });
 }
 
-function* applications(short) {
+function* applications(version, short) {
   for (const client of options.clients.split(',')) {
     for (const design of options.designs.split(',')) {
+      if (designs[design].only?.[version].includes(client) === false) continue;
       if (!options.short || short.includes(`${client} ${design}`)) yield [client, design];
     }
   }
@@ -140,8 +141,8 @@ function* applications(short) {
 
 try {
   const parts = options.only.split(',');
-  if (parts.includes('bugs')) for (const each of applications(SHORT_BUGS)) await expectBug(...each);
-  for (const [client, design] of parts.includes('fixed') ? applications(SHORT_FIXED) : []) {
+  if (parts.includes('bugs')) for (const each of applications('buggy', SHORT_BUGS)) await expectBug(...each);
+  for (const [client, design] of parts.includes('fixed') ? applications('fixed', SHORT_FIXED) : []) {
     const flags = JUDGES[designs[design].judge] ?? [];
     await expectNoBug(`${client}: the corrected ${design} application passes`, flags, [
       ...clients[client](),

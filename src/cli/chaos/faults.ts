@@ -2,8 +2,10 @@
  * Injects each fault, from the start of the application until it is free to recover. Only what Apache Kafka, a network
  * or an operating system can do belongs here, because a correct application must always pass (ADR 0141).
  */
+import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type FaultName, MOMENTS, type Trial } from './plan.ts';
+import { HAS_SIGNALS } from './process-tree.ts';
 import type { Reference } from './reference.ts';
 import { endOf, GRACE_MS, type Run, tolerate } from './run.ts';
 import { route } from './test-broker.ts';
@@ -48,6 +50,15 @@ class Trap {
     return false;
   };
 
+  /** Resolves to true as soon as a fault fires, or to false when the broker stops. */
+  whenFired(): Promise<boolean> {
+    const waits = this.#ids.map((id) => this.#run.broker.call('POST', `/faults/${id}/wait`, { timeoutMs: FOREVER }));
+    return Promise.any(waits).then(
+      () => true,
+      () => false,
+    );
+  }
+
   async #hasFired(id: number): Promise<boolean> {
     return (await this.#run.broker.call<{ fired: number }>('GET', `/faults/${id}`)).fired > 0;
   }
@@ -72,10 +83,12 @@ class Trap {
 /**
  * Starts the application, and calls `strike` when it reaches the trial's moment.
  * @param effect what the broker does to the request that marks the moment
+ * @param signal sent at that very moment, because holding a request does not stop a sender that does not wait for it
  */
 function atMoment(
   effect: object,
   strike: (run: Run, trap: Trap, trial: Trial, reference: Reference) => Promise<string | undefined> | Promise<void>,
+  signal?: 'SIGKILL' | 'SIGSTOP',
 ): Inject {
   return async (run, trial, reference) => {
     const faults = trial.targets.map(({ step, api, topic }) => ({
@@ -88,8 +101,13 @@ function atMoment(
     }));
     const trap = await Trap.set(run, faults);
     await run.start();
+    const { app } = run;
+    const isFetch = trial.targets[0]?.step === 'fetch';
+    const signalled =
+      signal === undefined || isFetch ? undefined : trap.whenFired().then((hasFired) => hasFired && app.signal(signal));
     if ((await run.process(trap.hasFired)) !== 'reached') return NOT_REACHED;
-    if (trial.targets[0]?.step === 'fetch') {
+    await signalled;
+    if (isFetch) {
       await trap.remove();
       await sleep(run.setup.clock, PROCESSING_MS);
     }
@@ -106,6 +124,22 @@ async function killAndRestart(run: Run, trap: Trap): Promise<void> {
   await restart(run, trap);
 }
 
+const kill = atMoment(HOLD, killAndRestart, 'SIGKILL');
+
+/** Stops the application when its commit arrives, because an asynchronous one would work on while that is applied. */
+const killAfterCommit = atMoment(
+  { ...HOLD, after: undefined },
+  async (run, trap, { nth }) => {
+    await trap.remove();
+    const { steps } = run.history;
+    await run.until(MAX_HOLD_MS, () =>
+      [...steps.values()].some(({ step, count }) => step === 'commit' && count >= nth),
+    );
+    await killAndRestart(run, trap);
+  },
+  'SIGSTOP',
+);
+
 /** Replaces an instance that has ended, as a supervisor would. */
 export async function restart(run: Run, trap?: Trap): Promise<void> {
   await trap?.drop();
@@ -115,7 +149,7 @@ export async function restart(run: Run, trap?: Trap): Promise<void> {
 }
 
 /** Starts a rebalance of each group. The result settles when the extra member has left again. */
-async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown> }> {
+async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown[]> }> {
   await run.act('another member joins the group, and leaves');
   // The application may be killed, or be too busy to take part.
   const failed = tolerate('REQUEST_TIMED_OUT', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'GROUP_ID_NOT_FOUND');
@@ -143,7 +177,8 @@ const moveLeaderOfOneBroker = atMoment({ error: 'NOT_LEADER_OR_FOLLOWER' }, asyn
 });
 
 export const INJECT: Readonly<Record<FaultName, Inject>> = {
-  kill: atMoment(HOLD, killAndRestart),
+  kill: (run, trial, reference) =>
+    (trial.moment === 'after-commit' && HAS_SIGNALS ? killAfterCommit : kill)(run, trial, reference),
 
   terminate: atMoment(HOLD_ALL, async (run, trap) => {
     await run.act('SIGTERM');
@@ -179,7 +214,9 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     const { done } = await rebalanceGroups(run);
     await run.until(NOTICE_MS);
     await trap.remove();
-    await done;
+    for (const failure of await done) {
+      if (failure instanceof KafkaError) run.notes.push(`the rebalance may not have happened: ${failure.message}`);
+    }
   }),
 
   'kill-in-rebalance': atMoment(HOLD_ALL, async (run, trap) => {
@@ -198,29 +235,35 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     await restart(run);
   }),
 
-  pause: atMoment(HOLD, async (run, trap) => {
-    const zombie = run.app;
-    zombie.signal('SIGSTOP');
-    await run.act('SIGSTOP; its sessions and transactions time out, and a second instance starts');
-    await run.expire();
-    // Only requests that the first instance has already sent may stay held.
-    await trap.disarm();
-    await run.start(2);
-    const ending = await run.process();
-    const isBlocked = ending === 'exited' ? run.app.exit !== 0 : ending === 'timed out';
-    if (isBlocked) {
-      const why = ending === 'exited' ? endOf(run.app) : 'did not finish';
-      return `a second instance ${why}; use CHAOS_INSTANCE to give it its own ports and directories`;
-    }
-    await run.act('SIGCONT');
-    zombie.signal('SIGCONT');
-    await trap.remove();
-    await waitAtMost(run.setup.clock, run.setup.settleMs, zombie.ended);
-    zombie.signal('SIGTERM');
-    await zombie.kill(GRACE_MS);
-    if (ending === 'caught up' && (await run.lag()) === undefined) return undefined;
-    await run.stop();
-    await restart(run);
-    return undefined;
-  }),
+  pause: atMoment(HOLD, pause, 'SIGSTOP'),
 };
+
+async function pause(run: Run, trap: Trap, _trial: Trial, { profile }: Reference): Promise<string | undefined> {
+  const zombie = run.app;
+  await run.act('SIGSTOP; its sessions time out, and a second instance starts');
+  // By default, a session times out before a transaction does, so fencing the zombie is up to the application. The
+  // exception is a transaction that the second instance would have to wait for.
+  const inputs = profile.steps.filter(({ step }) => step === 'fetch');
+  await run.expire(({ topics, hasOffsets }) => hasOffsets || inputs.some(({ topic }) => topics.has(topic!)));
+  // Only requests that the first instance has already sent may stay held.
+  await trap.disarm();
+  await run.start(2);
+  const ending = await run.process();
+  const isBlocked = ending === 'exited' ? run.app.exit !== 0 : ending === 'timed out';
+  if (isBlocked) {
+    const why = ending === 'exited' ? endOf(run.app) : 'did not finish';
+    return `a second instance ${why}; use CHAOS_INSTANCE to give it its own ports and directories`;
+  }
+  await run.act('SIGCONT');
+  zombie.signal('SIGCONT');
+  await trap.remove();
+  await waitAtMost(run.setup.clock, run.setup.settleMs, zombie.ended);
+  zombie.signal('SIGTERM');
+  await zombie.kill(GRACE_MS);
+  const isCaughtUp = ending === 'caught up' && (await run.lag()) === undefined;
+  await run.refresh();
+  if (isCaughtUp && run.history.openTransactions.size === 0) return undefined;
+  await run.stop();
+  await restart(run);
+  return undefined;
+}

@@ -14,6 +14,12 @@ export interface StepCount {
   count: number;
 }
 
+export interface OpenTransaction {
+  /** The topics that it writes to. */
+  readonly topics: Set<string>;
+  hasOffsets: boolean;
+}
+
 /** A line of the timeline: a request, or something that `samsa chaos` did. */
 export interface Entry {
   readonly text: string;
@@ -41,7 +47,8 @@ export class History {
   readonly joinedGroups = new Set<string>();
   readonly committingGroups = new Set<string>();
   readonly writtenTopics = new Set<string>();
-  readonly openTransactions = new Set<string>();
+  /** By transactional ID. */
+  readonly openTransactions = new Map<string, OpenTransaction>();
   /** The latest committed offsets, by group and partition. Includes those of open transactions. */
   readonly offsets = new Map<string, number | null>();
   /** The number of requests that made progress, unlike an empty fetch or a repeated commit. */
@@ -84,7 +91,7 @@ export class History {
     const isApplied = error === null && request.outcome === 'completed';
     if (isApplied && groupId !== null && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(groupId);
     if (isApplied && transactionalId !== null) {
-      if (TRANSACTIONAL_WRITES.includes(api)) this.openTransactions.add(transactionalId);
+      if (TRANSACTIONAL_WRITES.includes(api)) this.#addToTransaction(transactionalId, request);
       else if (api === 'EndTxn' || api === 'InitProducerId') this.openTransactions.delete(transactionalId);
     }
     if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
@@ -92,6 +99,13 @@ export class History {
     if (!this.#isProgress(request, isApplied)) return;
     this.progress++;
     if (this.timeline.length < MAX_ENTRIES) this.timeline.push({ text: describe(request), isAction: false });
+  }
+
+  #addToTransaction(id: string, { api, topics }: TracedRequest): void {
+    const transaction = this.openTransactions.get(id) ?? { topics: new Set(), hasOffsets: false };
+    if (api === 'TxnOffsetCommit') transaction.hasOffsets = true;
+    else for (const topic of topics) transaction.topics.add(topic);
+    this.openTransactions.set(id, transaction);
   }
 
   #count(step: Step, { api, partitions }: TracedRequest): void {

@@ -45,6 +45,7 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['terminate', 'before-produce'],
   ['kill', 'in-transaction'],
   ['kill', 'after-transaction'],
+  ['pause', 'before-produce'],
   ['kill', 'before-produce'],
   ['kill', 'after-produce'],
   ['kill', 'after-fetch'],
@@ -55,7 +56,6 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['move-leader', 'after-produce'],
   ['rebalance', 'mid-batch'],
   ['kill-in-rebalance', 'mid-batch'],
-  ['pause', 'before-produce'],
   ['pause', 'before-commit'],
   ['pause', 'in-transaction'],
 ];

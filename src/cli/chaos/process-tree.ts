@@ -1,8 +1,9 @@
 /** A child process and its descendants. Nothing else is ever signalled. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { waitAtMost } from '../../common/async/sleep.ts';
+import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { codeOf } from '../../common/platform/failure.ts';
+import { Descendants } from './descendants.ts';
 import { type Setup, UntestableError } from './options.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -11,21 +12,28 @@ export const HAS_SIGNALS = !IS_WINDOWS;
 
 const LOG_CHARACTERS = 8000;
 const LOG_LINES = 15;
-/** How long a killed tree's output may stay open. Only a daemon that has left the tree keeps it open. */
-const CLOSE_MS = 5000;
+/** How long a killed tree may take to end. Only a daemon or another user's process takes longer. */
+const DYING_MS = 10_000;
+const POLL_MS = 50;
+
+type Signal = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP' | 'SIGCONT';
+type Host = Pick<Setup, 'clock' | 'signal' | 'onOutput'>;
 
 export class ProcessTree {
-  /** The root's exit code or signal, once all processes that share its output have ended. */
+  /** The root's exit code or signal, once all processes have ended. */
   exit: number | string | undefined;
   readonly ended: Promise<void>;
   readonly #child: ChildProcess;
-  readonly #setup: Setup;
+  readonly #descendants: Descendants;
+  readonly #setup: Host;
   #log = '';
+  #isTerminating = false;
+  #isAbandoned = false;
 
   /** @param command a program and its arguments, or a line for the shell */
-  static async start(command: readonly string[] | string, env: NodeJS.ProcessEnv, setup: Setup): Promise<ProcessTree> {
+  static async start(command: readonly string[] | string, env: NodeJS.ProcessEnv, setup: Host): Promise<ProcessTree> {
     setup.signal.throwIfAborted();
-    // Windows needs a shell to run scripts such as npm.cmd. Elsewhere, `detached` creates a process group.
+    // Windows needs a shell to run scripts such as npm.cmd. Elsewhere, `detached` creates a session.
     const line = typeof command === 'string' ? [command] : IS_WINDOWS ? [shellLine(command)] : command;
     const [program = '', ...args] = line;
     const shell = line !== command;
@@ -39,8 +47,9 @@ export class ProcessTree {
     return new ProcessTree(child, setup);
   }
 
-  private constructor(child: ChildProcess, setup: Setup) {
+  private constructor(child: ChildProcess, setup: Host) {
     this.#child = child;
+    this.#descendants = new Descendants(child.pid!);
     this.#setup = setup;
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
@@ -51,10 +60,15 @@ export class ProcessTree {
     const kill = (): void => this.signal('SIGKILL');
     process.on('exit', kill);
     setup.signal.addEventListener('abort', kill);
+    const dismissWatchdog = startWatchdog(child.pid!);
     // Wait for the output to close, because a wrapper such as `sh -c` exits before the application that it started.
-    this.ended = once(child, 'close').then(([code, signal]) => {
+    this.ended = once(child, 'close').then(async ([code, signal]) => {
+      // After SIGTERM, an application that writes its output elsewhere may still be shutting down.
+      if (!this.#isTerminating) kill();
+      while (!this.#isAbandoned && this.#groups()?.length) await sleep(setup.clock, POLL_MS);
       kill();
       this.exit = code ?? signal;
+      dismissWatchdog();
       process.off('exit', kill);
       setup.signal.removeEventListener('abort', kill);
     });
@@ -69,30 +83,64 @@ export class ProcessTree {
   }
 
   /** Does nothing once the tree has ended, because its ID may then be reused. On Windows, every signal kills. */
-  signal(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP' | 'SIGCONT'): void {
-    const { pid, exitCode } = this.#child;
-    if (this.exit !== undefined || pid === undefined) return;
+  signal(signal: Signal): void {
+    const pid = this.#child.pid!;
+    if (this.exit !== undefined) return;
     if (IS_WINDOWS) {
-      if (exitCode === null) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
+      if (!this.#hasRootExited) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
       return;
     }
-    try {
-      process.kill(-pid, signal);
-    } catch (failure) {
-      // The group has ended. macOS reports EPERM if only zombies are left.
-      if (codeOf(failure) !== 'ESRCH' && codeOf(failure) !== 'EPERM') throw failure;
-    }
+    this.#isTerminating ||= signal === 'SIGTERM';
+    // Killing a parent hides its children, so stop them all first.
+    if (signal === 'SIGKILL') this.signal('SIGSTOP');
+    // Finding the other groups takes a few milliseconds, in which the application must not work on.
+    if (signal === 'SIGSTOP' && !this.#hasRootExited) signalGroup(pid, signal);
+    for (const group of this.#groups() ?? [pid]) signalGroup(group, signal);
   }
 
-  /** Waits up to `graceMs` for the tree to end, and then kills it. */
+  /** Waits up to `graceMs` for the tree to end, and then kills it. Rejects if a process survives that. */
   async kill(graceMs = 0): Promise<void> {
     const { clock } = this.#setup;
+    if (this.#isAbandoned) return;
     if (graceMs > 0) await waitAtMost(clock, graceMs, this.ended);
     this.signal('SIGKILL');
-    await waitAtMost(clock, CLOSE_MS, this.ended);
+    await waitAtMost(clock, DYING_MS, this.ended);
+    if (this.exit !== undefined) return;
+    this.#isAbandoned = true;
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream?.destroy();
-    await this.ended;
+    this.#child.unref();
+    const advice = 'Stop it, and run the application in the foreground, as the same user.';
+    const command = shellLine(this.#child.spawnargs);
+    throw new UntestableError(`a process that ${command} started survived SIGKILL. ${advice}`, this.log);
   }
+
+  get #hasRootExited(): boolean {
+    return (this.#child.exitCode ?? this.#child.signalCode) !== null;
+  }
+
+  #groups(): number[] | undefined {
+    return IS_WINDOWS ? undefined : this.#descendants.groups(this.#hasRootExited);
+  }
+}
+
+function signalGroup(group: number, signal: Signal): void {
+  try {
+    process.kill(-group, signal);
+  } catch (failure) {
+    // The group has ended, or belongs to another user. macOS also reports EPERM if only zombies are left.
+    if (codeOf(failure) !== 'ESRCH' && codeOf(failure) !== 'EPERM') throw failure;
+  }
+}
+
+/** Starts a process that kills the group if this one dies without a chance to. Returns a function that dismisses it. */
+function startWatchdog(group: number): () => void {
+  if (IS_WINDOWS) return () => {};
+  const line = `read -r dismissed || kill -9 -${group}`;
+  const watchdog = spawn('/bin/sh', ['-c', line], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+  // The tests are just as valid without it.
+  for (const each of [watchdog, watchdog.stdin]) each?.on('error', () => {});
+  watchdog.unref();
+  return () => watchdog.stdin?.end('\n');
 }
 
 /** Joins arguments into a line for this platform's shell. */

@@ -71,6 +71,20 @@ export function compare(expected: Records, actual: Records, { ignored, tables }:
   };
 }
 
+/**
+ * The records that end a table with an earlier value of their key. Such a duplicate is not an error by itself: it is
+ * what at-least-once delivery allows, and correct runs may order the updates of a key differently.
+ */
+export function staleRecords(expected: Records, actual: Records, comparison: Comparison): OutputRecord[] {
+  const identify = (record: OutputRecord): string => identityOf(record, comparison.ignored);
+  return [...comparison.tables].flatMap((topic) => {
+    const [wanted, found] = [expected.get(topic) ?? [], actual.get(topic) ?? []];
+    const duplicates = new Set(differenceOf(wanted, found, identify).duplicates);
+    const { unexpected } = differenceOf(latestByKey(wanted), latestByKey(found), identify);
+    return unexpected.filter((record) => record.key !== null && duplicates.has(record));
+  });
+}
+
 /** Whether there is no difference apart from duplicates. */
 export function isEquivalent({ missing, unexpected }: Difference): boolean {
   return missing.length === 0 && unexpected.length === 0;

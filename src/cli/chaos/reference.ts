@@ -31,6 +31,7 @@ export interface Reference {
   /** See `Run.workMs`. */
   readonly workMs: number;
   readonly isTransactional: boolean;
+  readonly writtenTopics: ReadonlySet<string>;
   /** The expected output. Empty with `--check`. */
   readonly records: Records;
   readonly comparison: Comparison;
@@ -70,6 +71,7 @@ export function runReference(setup: Setup, isRepeated: boolean): Promise<Referen
       offsets: history.offsets,
       workMs,
       isTransactional: history.apis.has('EndTxn'),
+      writtenTopics: history.writtenTopics,
       records: await readRecords(run, topics),
       comparison: { ignored: ignore, tables: new Set(isStateful ? topics : await compactedTopics(run, topics)) },
     };

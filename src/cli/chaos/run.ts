@@ -3,7 +3,7 @@ import type { TracedRequest } from '../../../protocol/diagnostics.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
-import { History } from './history.ts';
+import { History, type OpenTransaction } from './history.ts';
 import { type Setup, UntestableError } from './options.ts';
 import { ProcessTree } from './process-tree.ts';
 import { route, TestBroker } from './test-broker.ts';
@@ -54,8 +54,7 @@ export class Run {
       await run.#prepare();
       return await work(run);
     } finally {
-      await Promise.all(run.#trees.map((tree) => tree.kill()));
-      await run.broker.stop();
+      await Promise.all(run.#trees.map((tree) => tree.kill())).finally(() => run.broker.stop());
     }
   }
 
@@ -82,6 +81,11 @@ export class Run {
   /** The time from the first request that made progress to the latest. */
   get workMs(): number {
     return this.#progressMs - (this.#firstProgressMs ?? this.#progressMs);
+  }
+
+  /** How long an application must be silent before nothing more is expected from it. */
+  get idleMs(): number {
+    return Math.max(MIN_IDLE_MS, IDLE_PERIODS * this.setup.settleMs);
   }
 
   /** @param instance 2 for an instance that runs next to the first, and may need another port or directory */
@@ -121,13 +125,19 @@ export class Run {
     await this.expire();
   }
 
-  /** Ends the application's sessions and open transactions, as their timeouts would. No instance may be running. */
-  async expire(): Promise<void> {
+  /**
+   * Ends the application's sessions and open transactions, as their timeouts would. No instance may be running.
+   * @param timesOut selects the transactions
+   */
+  async expire(timesOut: (transaction: OpenTransaction) => boolean = () => true): Promise<void> {
     const { history, broker } = this;
     // Let the broker finish the requests that it has already received.
     await this.#tick();
-    for (const id of history.openTransactions) await broker.call('POST', route`/producers/${id}/fence`);
-    history.openTransactions.clear();
+    for (const [id, transaction] of history.openTransactions) {
+      if (!timesOut(transaction)) continue;
+      await broker.call('POST', route`/producers/${id}/fence`);
+      history.openTransactions.delete(id);
+    }
     for (const group of history.joinedGroups) {
       await broker.call('POST', route`/groups/${group}/expire`).catch(tolerate('GROUP_ID_NOT_FOUND'));
     }
@@ -156,7 +166,7 @@ export class Run {
    * @param quietMs how long it must be silent after catching up
    */
   async process(isReached?: () => Promise<boolean>, quietMs = this.setup.settleMs): Promise<Ending> {
-    const { clock, settleMs, timeoutMs } = this.setup;
+    const { clock, timeoutMs } = this.setup;
     const { history } = this;
     for (;;) {
       const hasExited = this.app.exit !== undefined;
@@ -170,7 +180,7 @@ export class Run {
         await this.refresh();
         if (progress !== history.progress) continue;
         if (isCaughtUp) return 'caught up';
-        if (silentMs >= Math.max(MIN_IDLE_MS, IDLE_PERIODS * settleMs)) return 'idle';
+        if (silentMs >= this.idleMs) return 'idle';
       }
       // An application that has gone quiet gets the rest of its waiting time.
       const activeMs = history.hasStarted ? this.#progressMs : clock.monotonic();

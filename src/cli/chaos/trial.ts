@@ -3,14 +3,20 @@ import { INJECT, NOT_REACHED, restart } from './faults.ts';
 import type { Entry } from './history.ts';
 import { type Setup, UntestableError } from './options.ts';
 import type { Trial } from './plan.ts';
-import { compare, type Difference, isEquivalent, readRecords } from './records.ts';
+import {
+  compare,
+  type Difference,
+  describeRecord,
+  isEquivalent,
+  type Records,
+  readRecords,
+  staleRecords,
+} from './records.ts';
 import type { Reference } from './reference.ts';
 import { endOf, Run } from './run.ts';
 
 /** How often an application that crashes or stalls after the fault is restarted. */
 const MAX_RESTARTS = 3;
-/** How many `--settle` periods an application gets to write records that are still missing. */
-const LATE_PERIODS = 3;
 const NO_DIFFERENCE: Difference = { missing: [], unexpected: [], duplicates: [] };
 
 export type Problem = 'lost' | 'changed' | 'duplicated' | 'check-failed' | 'no-recovery';
@@ -34,20 +40,46 @@ export function runTrial(setup: Setup, reference: Reference, trial: Trial): Prom
     if (obstacle !== undefined) return { ...outcome, status: 'skipped', notes: [obstacle] };
     if (!(await recover(run, reference)))
       return { ...outcome, status: 'failed', problem: 'no-recovery', log: run.app.log };
-    const difference = async (): Promise<Difference> =>
-      compare(reference.records, await readRecords(run, reference.records.keys()), reference.comparison);
+    const read = (): Promise<Records> => readRecords(run, reference.records.keys());
+    const difference = (records: Records): Difference => compare(reference.records, records, reference.comparison);
     // An application may keep pending output elsewhere, as in an outbox table, and send it after committing.
-    if ((await difference()).missing.length > 0) await run.process(undefined, LATE_PERIODS * setup.settleMs);
+    if (difference(await read()).missing.length > 0) await run.process(undefined, run.idleMs);
     await run.stop();
     const { check, exactlyOnce = false } = setup.flags;
-    const checked = check === undefined ? undefined : await run.shell(check);
-    if (checked !== undefined && checked.exit !== 0) {
-      return { ...outcome, status: 'failed', problem: 'check-failed', log: checked.log };
-    }
-    const found = await difference();
+    const log = check === undefined ? undefined : await failureOfCheck(run, check);
+    const records = await read();
+    notes.push(...remarksOn(run, reference, records));
+    if (log !== undefined) return { ...outcome, status: 'failed', problem: 'check-failed', log };
+    const found = difference(records);
     const problem = problemOf(found, exactlyOnce);
     return { ...outcome, ...found, problem, status: problem === null ? 'passed' : 'failed' };
   });
+}
+
+/**
+ * Resolves to the output of a check that fails. The application may only have been stopped too early, as before an
+ * outbox was swept, so it runs once more until it is idle.
+ */
+async function failureOfCheck(run: Run, check: string): Promise<readonly string[] | undefined> {
+  const { exit, log } = await run.shell(check);
+  if (exit === 0) return undefined;
+  await run.act('the check fails');
+  await restart(run);
+  await run.process(undefined, run.idleMs);
+  await run.stop();
+  if ((await run.shell(check)).exit !== 0) return log;
+  run.notes.push('the check passed only after another restart and more time; raise --settle');
+  return undefined;
+}
+
+/** What the comparison does not count as a failure, but a reader should know. */
+function remarksOn({ history }: Run, reference: Reference, records: Records): string[] {
+  const others = [...history.writtenTopics].filter((topic) => !reference.writtenTopics.has(topic));
+  const [stale] = staleRecords(reference.records, records, reference.comparison);
+  return [
+    ...(others.length === 0 ? [] : [`it also wrote to ${others.join(', ')}, unlike the reference`]),
+    ...(stale === undefined ? [] : [`a duplicate replaced a newer value (${describeRecord(stale)})`]),
+  ];
 }
 
 /** Before the fault, a crash says nothing about recovery. */

@@ -165,7 +165,9 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
         const { fired } = known.handle;
         if (fired < times) throw new Error(`the fault ${JSON.stringify(known.fault)} fired ${fired} of ${times} times`);
       };
-      await waiting(request, (options) => target.waitFor(check, { ...options, interval: 5 }));
+      const polled = waiting(request, (options) => target.waitFor(check, options));
+      // Respond at once, because the caller may have to stop a client that keeps working.
+      await Promise.race([polled, known.handle.whenFired(times).catch(() => polled)]);
       return describeFault(known);
     }),
     route('POST /faults/{id}/release', ['disconnect'], (request) =>

@@ -1,14 +1,21 @@
+import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { chaos } from '../../../src/cli/chaos/chaos.ts';
+import { INJECT } from '../../../src/cli/chaos/faults.ts';
 import type { ChaosFlags } from '../../../src/cli/chaos/options.ts';
-import { shellLine } from '../../../src/cli/chaos/process-tree.ts';
-import { NEVER_MS } from '../../support/timeouts.ts';
+import { trialOf } from '../../../src/cli/chaos/plan.ts';
+import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/cli/chaos/process-tree.ts';
+import type { Reference } from '../../../src/cli/chaos/reference.ts';
+import { Run } from '../../../src/cli/chaos/run.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
+const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
 const home = mkdtempSync(join(tmpdir(), 'samsa chaos '));
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 const init = join(home, 'orders.json');
@@ -67,6 +74,25 @@ test('output that varies between runs is not blamed on a fault, and the varying 
   expect(stderr).toContain('--ignore value.pid\n');
 });
 
+test('an application is killed the moment its fault fires, and not at the next poll', async () => {
+  const clock = new SystemClock();
+  clock.after = () => ({ cancel: () => {} });
+  const interruption = new AbortController();
+  const { signal } = interruption;
+  const limits = { settleMs: NEVER_MS, timeoutMs: NEVER_MS };
+  const setup = { command: application('correct'), flags: { init }, env: process.env, clock, signal, ...limits };
+  const steps = [{ step: 'commit', api: 'OffsetCommit', topic: undefined, count: 1 }] as const;
+  const trial = trialOf({ steps, signals: false, group: true, commits: true }, 'kill:before-commit:1');
+  await Run.of({ ...setup, onOutput: () => {} }, undefined, async (run) => {
+    const injected = INJECT.kill(run, trial, {} as Reference);
+    await vi.waitFor(() => expect(run.app.exit).toBeDefined(), POLL_TIMEOUT_MS);
+    await run.refresh();
+    expect([...run.history.writtenTopics, ...run.history.offsets]).toEqual(['invoices']);
+    interruption.abort();
+    await expect(injected).rejects.toBe(signal.reason);
+  });
+});
+
 const failing = shellLine(script('process.exit(3)'));
 
 test.each<[string, string[], ChaosFlags, RegExp]>([
@@ -90,20 +116,67 @@ test.each<[string, string[], ChaosFlags, RegExp]>([
   expect(await run(command, flags)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
 });
 
-test("an interruption stops the application's children too", async () => {
+/** Accepts the connection of the application's child, which ends when either side closes it. */
+async function listenForChild() {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
+  const child = once(server, 'connection').then(([socket]: Socket[]) => {
+    onTestFinished(() => void socket!.destroy());
+    const closed = new Promise((resolve) => socket!.on('error', () => {}).on('close', resolve));
+    return { socket: socket!.setEncoding('utf8').resume(), closed };
+  });
+  return { port: String((server.address() as AddressInfo).port), child };
+}
+
+test.each(['parent', 'detaching-parent'])('an interruption stops the child of a %s too', async (parent) => {
+  const { port, child } = await listenForChild();
   const signals = new EventEmitter();
-  const running = run(application('parent', String((server.address() as AddressInfo).port)), {}, signals);
-  const [socket] = await once(server, 'connection');
-  const closed = new Promise((resolve) =>
-    socket
-      .on('error', () => {})
-      .on('close', resolve)
-      .resume(),
-  );
+  const running = run(application(parent, port), {}, signals);
+  const { closed } = await child;
   signals.emit('SIGINT');
   expect((await running).code).toBe(130);
   await closed;
+});
+
+describe.runIf(HAS_SIGNALS)('a process tree', () => {
+  const start = (command: string[], clock = new SystemClock()) =>
+    ProcessTree.start(command, process.env, { clock, signal: new AbortController().signal, onOutput: () => {} });
+
+  test.each(['redirecting-parent', 'detaching-parent'])('lets the child of a %s shut down', async (parent) => {
+    const { port, child } = await listenForChild();
+    const tree = await start(application(parent, port));
+    onTestFinished(() => tree.kill());
+    const { socket, closed } = await child;
+    const reply = () => Promise.race([once(socket, 'data').then(String), closed]);
+    tree.signal('SIGTERM');
+    expect(await reply()).toBe('SIGTERM');
+    // The parent dies at once. Each exchange takes a turn of the event loop, in which the tree can notice that.
+    for (let i = 0; i < 200; i++) {
+      socket.write('alive');
+      expect(await reply()).toBe('alive');
+    }
+    expect(tree.exit).toBeUndefined();
+    await tree.kill();
+    await closed;
+  });
+
+  test('reports a process that has left it and keeps running', async () => {
+    const { port, child } = await listenForChild();
+    const clock = new SystemClock();
+    const tree = await start(application('daemon-parent', port), clock);
+    await child;
+    // Nothing can end the daemon, so there is no need to wait for it.
+    clock.after = (_, callback) => new SystemClock().after(0, callback);
+    await expect(tree.kill()).rejects.toThrow('survived SIGKILL');
+  });
+
+  test('is killed if samsa is', async () => {
+    const { port, child } = await listenForChild();
+    const args = [MAIN, 'chaos', '--', ...application('parent', port)];
+    const samsa = spawn(process.execPath, args, { stdio: 'ignore' });
+    const { closed } = await child;
+    samsa.kill('SIGKILL');
+    await closed;
+  });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { compare, type OutputRecord, varyingParts } from '../../../src/cli/chaos/records.ts';
+import { compare, type OutputRecord, staleRecords, varyingParts } from '../../../src/cli/chaos/records.ts';
 
 const record = (key: string | null, value: string | object, headers = {}): OutputRecord => ({
   topic: 't',
@@ -46,6 +46,13 @@ test('a table may have other intermediate values, but not another final value', 
   expect(difference(counts('3'), counts('1', '3'), { isTable: true })).toEqual(NONE);
   expect(difference(counts('3'), counts('1', '3')).unexpected).toEqual(counts('1'));
   expect(difference(counts('3'), counts('3', '4'), { isTable: true })).toMatchObject({ unexpected: counts('4') });
+});
+
+test('a duplicate is stale only if it ends a table with an earlier value', () => {
+  const counts = (values: string) => new Map([['t', [...values].map((value) => record('tea', value))]]);
+  const stale = (values: string) => staleRecords(counts('123'), counts(values), { ignored: [], tables: new Set('t') });
+  expect(stale('1231')).toEqual([record('tea', '1')]);
+  for (const values of ['123', '12123', '1233', '132']) expect(stale(values)).toEqual([]);
 });
 
 test('records without keys are never compared as a table', () => {

@@ -1,0 +1,88 @@
+/** Finds the descendants of a process on Linux and macOS, including those that have their own process group. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+
+interface Process {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+  /** Only Linux reports it. */
+  readonly session?: number;
+  /** Unlike the process ID, this is never reused. */
+  readonly identity: string;
+  /** False if it has exited, and its parent has not collected its status yet. */
+  readonly isAlive: boolean;
+}
+
+/**
+ * The root must lead a new session. A process can join only a group of its own session, so every group that contains a
+ * descendant contains nothing else.
+ */
+export class Descendants {
+  readonly #root: number;
+  /** A descendant is remembered, because nothing else links it to the root once its parent has exited. */
+  #known = new Set<string>();
+
+  constructor(root: number) {
+    this.#root = root;
+  }
+
+  /** The groups that have a living member, youngest first. Undefined if the processes cannot be listed. */
+  groups(hasRootExited: boolean): number[] | undefined {
+    const all = listProcesses();
+    if (all === undefined) return undefined;
+    const isReused = hasRootExited && all.some(({ pid }) => pid === this.#root);
+    const members = new Set(
+      all.filter(
+        ({ identity, group, session }) =>
+          this.#known.has(identity) || (!isReused && (group === this.#root || session === this.#root)),
+      ),
+    );
+    // The iteration includes the members that it adds.
+    for (const { pid, group } of members) {
+      for (const other of all) if (other.parent === pid || other.group === group) members.add(other);
+    }
+    this.#known = new Set(Array.from(members, ({ identity }) => identity));
+    return [...new Set([...members].filter(({ isAlive }) => isAlive).map(({ group }) => group))].reverse();
+  }
+}
+
+function listProcesses(): Process[] | undefined {
+  // To `kill`, the groups 0 and 1 mean its caller's group and every process.
+  return (process.platform === 'linux' ? fromProc() : fromPs())?.filter(({ group }) => group > 1);
+}
+
+/** Many container images have no `ps`. The fields are described in proc_pid_stat(5). */
+function fromProc(): Process[] | undefined {
+  // The /proc of another PID namespace lists other processes under the same IDs.
+  if (orUndefined(() => readlinkSync('/proc/self')) !== String(process.pid)) return undefined;
+  return readdirSync('/proc').flatMap((pid) => {
+    const stat = /^\d+$/.test(pid) ? orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) : undefined;
+    if (stat === undefined) return [];
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const [state, parent, group, session] = fields;
+    const [threads, startTime] = [fields[17], fields[19]];
+    const ids = { pid: Number(pid), parent: Number(parent), group: Number(group), session: Number(session) };
+    return [{ ...ids, identity: `${pid} ${startTime}`, isAlive: state !== 'Z' || Number(threads) > 1 }];
+  });
+}
+
+function fromPs(): Process[] | undefined {
+  const columns = ['pid=', 'ppid=', 'pgid=', 'stat=', 'lstart='].flatMap((column) => ['-o', column]);
+  const { status, stdout } = spawnSync('/bin/ps', ['-A', ...columns], { encoding: 'utf8' });
+  if (status !== 0) return undefined;
+  return Array.from(stdout.matchAll(/^ *(\d+) +(\d+) +(\d+) +(\S+) +(.*\S)/gm), (match) => {
+    const [, pid, parent, group, state = '', startTime] = match;
+    const ids = { pid: Number(pid), parent: Number(parent), group: Number(group) };
+    return { ...ids, identity: `${pid} ${startTime}`, isAlive: !state.startsWith('Z') };
+  });
+}
+
+/** A process can end, or be hidden from this user. */
+function orUndefined(read: () => string): string | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
