@@ -7,7 +7,6 @@
  *   --runs N                    the runs with a fault for each corrected application (default: every kind of fault)
  *   --protocol consumer         the group protocol of librdkafka and Java; `streams` for Kafka Streams
  *   --brokers N                 runs a cluster
- *   --short                     one bug for each client, and two runs of a corrected application
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -30,13 +29,10 @@ const { values: options } = parseArgs({
     runs: text(),
     protocol: text(),
     brokers: text(),
-    short: { type: 'boolean' },
   },
 });
 
 const FIND_LIMIT_MS = 120_000;
-const SHORT_BUGS = ['librdkafka database', 'kafkajs commit-first', 'java commit-first'];
-const SHORT_FIXED = ['librdkafka commit-first'];
 const home = mkdtempSync(join(tmpdir(), 'samsa-chaos-'));
 const env = {
   ...process.env,
@@ -93,10 +89,9 @@ async function expectBug(client, design) {
     failure = runs.at(-1);
     console.log(`# ${failure.fault}: ${failure.summary}`);
     assert.equal(failure.problem, problem);
-    // The gate shares its cores, so only the full run measures.
-    if (!options.short) assert.ok(performance.now() - startedMs < FIND_LIMIT_MS, 'it took more than 2 minutes');
+    assert.ok(performance.now() - startedMs < FIND_LIMIT_MS, 'it took more than 2 minutes');
   });
-  const replays = options.short ? 0 : Number(options.replays);
+  const replays = Number(options.replays);
   if (failure === undefined || replays === 0) return;
   await scenario(`${client}: the replay command reproduces it (${design})`, async () => {
     let reproduced = 0;
@@ -114,7 +109,7 @@ let passedRuns = 0;
 
 function expectNoBug(name, flags, command) {
   return scenario(name, async () => {
-    const count = options.short ? '2' : options.runs;
+    const count = options.runs;
     const { code, runs, stderr } = await chaos([...flags, ...(count ? ['--runs', count] : [])], command);
     const passed = runs.filter(({ status }) => status === 'passed').length;
     passedRuns += passed;
@@ -130,19 +125,18 @@ function expectNoBug(name, flags, command) {
   });
 }
 
-function* applications(version, short) {
+function* applications(version) {
   for (const client of options.clients.split(',')) {
     for (const design of options.designs.split(',')) {
-      if (designs[design].only?.[version].includes(client) === false) continue;
-      if (!options.short || short.includes(`${client} ${design}`)) yield [client, design];
+      if (designs[design].only?.[version].includes(client) ?? true) yield [client, design];
     }
   }
 }
 
 try {
   const parts = options.only.split(',');
-  if (parts.includes('bugs')) for (const each of applications('buggy', SHORT_BUGS)) await expectBug(...each);
-  for (const [client, design] of parts.includes('fixed') ? applications('fixed', SHORT_FIXED) : []) {
+  if (parts.includes('bugs')) for (const each of applications('buggy')) await expectBug(...each);
+  for (const [client, design] of parts.includes('fixed') ? applications('fixed') : []) {
     const flags = JUDGES[designs[design].judge] ?? [];
     await expectNoBug(`${client}: the corrected ${design} application passes`, flags, [
       ...clients[client](),
@@ -150,7 +144,7 @@ try {
       'fixed',
     ]);
   }
-  if (parts.includes('streams') && !options.short) {
+  if (parts.includes('streams')) {
     await expectNoBug('Kafka Streams with exactly-once passes', [...RESET, '--exactly-once'], streams());
   }
   console.log(`# corrected applications passed ${passedRuns} runs`);

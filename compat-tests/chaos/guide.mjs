@@ -1,4 +1,4 @@
-/** Runs docs/chaos.md as written. `--short` leaves out the last command, which tries every fault. */
+/** Runs docs/chaos.md as written. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,8 +34,7 @@ try {
   });
   const without = (sign) => diff.replaceAll(new RegExp(`^\\${sign}.*\n`, 'gm'), '').replaceAll(/^./gm, '');
   writeFileSync(join(cwd, 'billing.py'), service.replace(without('+'), without('-')));
-  const commands = verify.trim().split('\n');
-  for (const line of process.argv.includes('--short') ? commands.slice(0, 1) : commands) {
+  for (const line of verify.trim().split('\n')) {
     await step(`the corrected service passes: ${line}`, () => {
       const { status, stdout } = shell(line);
       assert.equal(status, 0, stdout);

@@ -15,10 +15,12 @@ interface Process {
 }
 
 /**
- * The root must lead a new session. A process can join only a group of its own session, so every group that contains a
- * descendant contains nothing else.
+ * The root must lead a new session. A process can join only a group of its own session, so every group or session that
+ * contains a descendant contains nothing else.
  */
 export class Descendants {
+  /** Whether the root's ID still names its group and session. Once they are empty, any new process can get that ID. */
+  ownsRootId = true;
   readonly #root: number;
   /** A descendant is remembered, because nothing else links it to the root once its parent has exited. */
   #known = new Set<string>();
@@ -31,16 +33,19 @@ export class Descendants {
   groups(hasRootExited: boolean): number[] | undefined {
     const all = listProcesses();
     if (all === undefined) return undefined;
-    const isReused = hasRootExited && all.some(({ pid }) => pid === this.#root);
+    if (hasRootExited && all.some(({ pid }) => pid === this.#root)) this.ownsRootId = false;
     const members = new Set(
       all.filter(
         ({ identity, group, session }) =>
-          this.#known.has(identity) || (!isReused && (group === this.#root || session === this.#root)),
+          this.#known.has(identity) || (this.ownsRootId && (group === this.#root || session === this.#root)),
       ),
     );
     // The iteration includes the members that it adds.
-    for (const { pid, group } of members) {
-      for (const other of all) if (other.parent === pid || other.group === group) members.add(other);
+    for (const { pid, group, session } of members) {
+      for (const other of all) {
+        const isInSession = session !== undefined && other.session === session;
+        if (other.parent === pid || other.group === group || isInSession) members.add(other);
+      }
     }
     this.#known = new Set(Array.from(members, ({ identity }) => identity));
     return [...new Set([...members].filter(({ isAlive }) => isAlive).map(({ group }) => group))].reverse();

@@ -61,6 +61,7 @@ export class ProcessTree {
     process.on('exit', kill);
     setup.signal.addEventListener('abort', kill);
     const dismissWatchdog = startWatchdog(child.pid!);
+    child.once('exit', () => void this.#watchRootId().then(dismissWatchdog));
     // Wait for the output to close, because a wrapper such as `sh -c` exits before the application that it started.
     this.ended = once(child, 'close').then(async ([code, signal]) => {
       // After SIGTERM, an application that writes its output elsewhere may still be shutting down.
@@ -72,6 +73,17 @@ export class ProcessTree {
       process.off('exit', kill);
       setup.signal.removeEventListener('abort', kill);
     });
+  }
+
+  /** Resolves once the ID of the root, which has just exited, must no longer be signalled. */
+  async #watchRootId(): Promise<void> {
+    if (IS_WINDOWS) return;
+    // From now on, the other groups of its session are found only through the processes that they have now.
+    this.#groups();
+    while (this.exit === undefined && !this.#isAbandoned && signalGroup(this.#child.pid!, 0)) {
+      await sleep(this.#setup.clock, POLL_MS);
+    }
+    this.#descendants.ownsRootId = false;
   }
 
   /** The last lines of standard output and standard error. */
@@ -95,7 +107,7 @@ export class ProcessTree {
     if (signal === 'SIGKILL') this.signal('SIGSTOP');
     // Finding the other groups takes a few milliseconds, in which the application must not work on.
     if (signal === 'SIGSTOP' && !this.#hasRootExited) signalGroup(pid, signal);
-    for (const group of this.#groups() ?? [pid]) signalGroup(group, signal);
+    for (const group of this.#groups() ?? (this.#descendants.ownsRootId ? [pid] : [])) signalGroup(group, signal);
   }
 
   /** Waits up to `graceMs` for the tree to end, and then kills it. Rejects if a process survives that. */
@@ -104,7 +116,10 @@ export class ProcessTree {
     if (this.#isAbandoned) return;
     if (graceMs > 0) await waitAtMost(clock, graceMs, this.ended);
     this.signal('SIGKILL');
-    await waitAtMost(clock, DYING_MS, this.ended);
+    // Many short waits, so that a stall of the whole machine uses up only one of them.
+    for (let waitedMs = 0; waitedMs < DYING_MS && this.exit === undefined; waitedMs += POLL_MS) {
+      await waitAtMost(clock, POLL_MS, this.ended);
+    }
     if (this.exit !== undefined) return;
     this.#isAbandoned = true;
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream?.destroy();
@@ -123,12 +138,14 @@ export class ProcessTree {
   }
 }
 
-function signalGroup(group: number, signal: Signal): void {
+/** Returns whether the group exists. Signal 0 only checks that. */
+function signalGroup(group: number, signal: Signal | 0): boolean {
   try {
-    process.kill(-group, signal);
+    return process.kill(-group, signal);
   } catch (failure) {
     // The group has ended, or belongs to another user. macOS also reports EPERM if only zombies are left.
     if (codeOf(failure) !== 'ESRCH' && codeOf(failure) !== 'EPERM') throw failure;
+    return codeOf(failure) === 'EPERM';
   }
 }
 

@@ -202,8 +202,11 @@ export class Run {
         const untouched = partitions.find((name) => !offsets.map(partitionName).includes(name));
         if (untouched !== undefined) return `group ${group} has committed nothing for ${untouched}`;
       } catch (failure) {
+        const { message } = tolerate('REQUEST_TIMED_OUT')(failure);
+        // On a busy machine, the time can run out before the broker has checked even once.
+        if (message.startsWith('the callback did not finish')) return this.lag(confirmMs + CONFIRM_MS);
         // The lines after the first list the broker's findings.
-        return tolerate('REQUEST_TIMED_OUT')(failure).message.split('\n')[0];
+        return message.split('\n')[0];
       }
     }
     return undefined;

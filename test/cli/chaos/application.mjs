@@ -1,5 +1,6 @@
 // The application under test in chaos.test.ts. It bills all orders, and exits. Its argument selects a behaviour.
 import { spawn } from 'node:child_process';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 
@@ -22,6 +23,7 @@ const parents = {
 };
 if (behaviour in parents) {
   parents[behaviour]();
+  console.log('started');
   await new Promise(() => setInterval(() => {}, 1000));
 }
 if (behaviour === 'child') {
@@ -32,8 +34,20 @@ if (behaviour === 'child') {
   process.exit(0);
 }
 
-const kafka = new kafkajs.Kafka({ brokers: [process.env.KAFKA_BOOTSTRAP_SERVERS], logLevel: kafkajs.logLevel.NOTHING });
-const [consumer, producer] = [kafka.consumer({ groupId: 'billing' }), kafka.producer()];
+const { DATABASE, KAFKA_BOOTSTRAP_SERVERS } = process.env;
+if (behaviour === 'appends' && readFileSync(DATABASE, 'utf8').includes('last')) process.exit(0);
+
+// A timeout would make it repeat a request on a busy machine, and kafkajs' defaults are as short as 1 s.
+const NEVER_MS = 1_200_000;
+const kafka = new kafkajs.Kafka({
+  brokers: [KAFKA_BOOTSTRAP_SERVERS],
+  logLevel: kafkajs.logLevel.NOTHING,
+  connectionTimeout: NEVER_MS,
+  requestTimeout: NEVER_MS,
+  retry: { initialRetryTime: 50, maxRetryTime: 200, retries: 1000 },
+});
+const consumer = kafka.consumer({ groupId: 'billing', sessionTimeout: NEVER_MS, rebalanceTimeout: NEVER_MS });
+const producer = kafka.producer();
 await producer.connect();
 await consumer.subscribe({ topic: 'orders', fromBeginning: true });
 await consumer.run({
@@ -42,8 +56,9 @@ await consumer.run({
     const commit = () => consumer.commitOffsets([{ topic, partition, offset: String(Number(offset) + 1) }]);
     if (behaviour === 'commits-first') await commit();
     const value = JSON.stringify({ item: '<tea>', pid: behaviour === 'varies' ? process.pid : undefined });
-    await producer.send({ topic: output, messages: [{ key, value }] });
+    if (behaviour === 'appends') appendFileSync(DATABASE, `${key} `);
+    else await producer.send({ topic: output, messages: [{ key, value }], timeout: NEVER_MS });
     if (behaviour !== 'commits-first') await commit();
-    if (String(key) === 'last') process.exit(0);
+    if (String(key) === 'last' && behaviour !== 'stays') process.exit(0);
   },
 });

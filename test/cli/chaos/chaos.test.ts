@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { chaos } from '../../../src/cli/chaos/chaos.ts';
+import { Descendants } from '../../../src/cli/chaos/descendants.ts';
 import { INJECT } from '../../../src/cli/chaos/faults.ts';
-import type { ChaosFlags } from '../../../src/cli/chaos/options.ts';
+import type { ChaosFlags, Setup } from '../../../src/cli/chaos/options.ts';
 import { trialOf } from '../../../src/cli/chaos/plan.ts';
 import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/cli/chaos/process-tree.ts';
 import type { Reference } from '../../../src/cli/chaos/reference.ts';
@@ -74,16 +75,47 @@ test('output that varies between runs is not blamed on a fault, and the varying 
   expect(stderr).toContain('--ignore value.pid\n');
 });
 
+test('the command finds a database write that is not idempotent, with --before and --check', () => {
+  const env = { ...process.env, DATABASE: join(home, 'database') };
+  const before = shellLine(script("fs.writeFileSync(process.env.DATABASE, '')"));
+  const check = shellLine(script("assert.equal(fs.readFileSync(process.env.DATABASE, 'utf8'), 'first last ')"));
+  const flags = ['--init', init, '--before', before, '--check', check, '--replay', 'kill:before-commit:1', '--json'];
+  const limits = ['--settle', `${NEVER_MS}ms`, '--timeout', `${NEVER_MS}ms`];
+  const args = [MAIN, 'chaos', ...flags, ...limits, '--', ...application('appends')];
+  const options = { env, encoding: 'utf8', timeout: POLL_TIMEOUT_MS } as const;
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
+  expect(status, stderr).toBe(1);
+  expect(JSON.parse(stdout).runs).toMatchObject([{ problem: 'check-failed' }]);
+  expect(readFileSync(env.DATABASE, 'utf8')).toBe('first first last ');
+});
+
+const setupOf = (command: string[], clock = new SystemClock(), signal = new AbortController().signal): Setup => ({
+  command,
+  flags: { init },
+  env: process.env,
+  clock,
+  signal,
+  settleMs: NEVER_MS,
+  timeoutMs: NEVER_MS,
+  onOutput: () => {},
+});
+
+test('an application that keeps running has finished once its offsets are committed, however slow the check is', () =>
+  Run.of(setupOf(application('stays')), undefined, async (run) => {
+    await run.start();
+    expect(await run.process(undefined, 0)).toBe('caught up');
+    expect([...run.history.offsets]).toEqual([['billing orders-0', 2]]);
+    expect(await run.lag(0)).toBeUndefined();
+  }));
+
 test('an application is killed the moment its fault fires, and not at the next poll', async () => {
   const clock = new SystemClock();
   clock.after = () => ({ cancel: () => {} });
   const interruption = new AbortController();
   const { signal } = interruption;
-  const limits = { settleMs: NEVER_MS, timeoutMs: NEVER_MS };
-  const setup = { command: application('correct'), flags: { init }, env: process.env, clock, signal, ...limits };
   const steps = [{ step: 'commit', api: 'OffsetCommit', topic: undefined, count: 1 }] as const;
   const trial = trialOf({ steps, signals: false, group: true, commits: true }, 'kill:before-commit:1');
-  await Run.of({ ...setup, onOutput: () => {} }, undefined, async (run) => {
+  await Run.of(setupOf(application('correct'), clock, signal), undefined, async (run) => {
     const injected = INJECT.kill(run, trial, {} as Reference);
     await vi.waitFor(() => expect(run.app.exit).toBeDefined(), POLL_TIMEOUT_MS);
     await run.refresh();
@@ -140,8 +172,18 @@ test.each(['parent', 'detaching-parent'])('an interruption stops the child of a 
 });
 
 describe.runIf(HAS_SIGNALS)('a process tree', () => {
-  const start = (command: string[], clock = new SystemClock()) =>
-    ProcessTree.start(command, process.env, { clock, signal: new AbortController().signal, onOutput: () => {} });
+  const start = (command: string[], clock?: SystemClock) =>
+    ProcessTree.start(command, process.env, setupOf(command, clock));
+
+  test("does not include a process that has been given the root's ID", async () => {
+    const other = spawn(process.execPath, ['-e', 'process.stdin.resume()'], { detached: true });
+    onTestFinished(() => void other.kill('SIGKILL'));
+    await once(other, 'spawn');
+    expect(new Descendants(other.pid!).groups(false)).toEqual([other.pid]);
+    const ofExitedRoot = new Descendants(other.pid!);
+    expect(ofExitedRoot.groups(true)).toEqual([]);
+    expect(ofExitedRoot.ownsRootId).toBe(false);
+  });
 
   test.each(['redirecting-parent', 'detaching-parent'])('lets the child of a %s shut down', async (parent) => {
     const { port, child } = await listenForChild();
@@ -173,8 +215,12 @@ describe.runIf(HAS_SIGNALS)('a process tree', () => {
 
   test('is killed if samsa is', async () => {
     const { port, child } = await listenForChild();
-    const args = [MAIN, 'chaos', '--', ...application('parent', port)];
-    const samsa = spawn(process.execPath, args, { stdio: 'ignore' });
+    const args = [MAIN, 'chaos', '--verbose', '--timeout', `${NEVER_MS}ms`, '--', ...application('parent', port)];
+    const samsa = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+    // Samsa starts its watchdog before it reads the application's output.
+    await new Promise((resolve) =>
+      samsa.stderr.on('data', (text) => String(text).includes('started') && resolve(text)),
+    );
     const { closed } = await child;
     samsa.kill('SIGKILL');
     await closed;
