@@ -321,6 +321,16 @@ describe('the test mode process', () => {
     expect(await logs).toContain('"level":"info"');
   });
 
+  test('exits with code 1 after a signal if a fault never fired', async () => {
+    const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+    const signals = Object.assign(new EventEmitter(), { exit: () => {} });
+    const exitCode = runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals });
+    await clientOf((await readyLine(stdout)).controlUrl)('POST /faults', { api: 'EndTxn', disconnect: true });
+    signals.emit('SIGTERM');
+    expect(await exitCode).toBe(1);
+    expect(String(stderr.read())).toContain('never fired');
+  });
+
   test('reports a misspelled config on stderr, with exit code 2', async () => {
     const [stdout, stderr] = [new PassThrough(), new PassThrough()];
     const signals = Object.assign(new EventEmitter(), { exit: () => {} });

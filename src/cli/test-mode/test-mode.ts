@@ -67,6 +67,8 @@ export async function runTestMode(options: TestModeOptions): Promise<number> {
     stdout.write(`${JSON.stringify(status())}\n`);
     options.onReady?.();
     await stopped;
+    // `POST /shutdown` reports unmet faults itself. After a signal, only the exit code can.
+    target.faults.verify();
     return ExitCode.OK;
   } catch (failure) {
     const { text, isOurBug } = sentence(failure);
