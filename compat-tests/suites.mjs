@@ -66,9 +66,9 @@ export const suites = {
   },
   chaos: {
     does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes; its guide runs as written',
-    tier: 'gate',
+    // Applications that keep running are judged by real-time windows. The gate has test/cli/chaos/.
+    tier: 'nightly',
     programs: ['chaos/chaos.mjs', 'chaos/guide.mjs'],
-    short: '--short',
   },
   'chaos-kafka': {
     does: 'the bugs that `samsa chaos` finds also lose or duplicate records on Apache Kafka',
@@ -221,6 +221,7 @@ export const suites = {
     does: 'the JUnit extension: its API, the download, and killed JVMs',
     tier: 'gate',
     programs: ['jvm/jvm.mjs'],
+    short: '--short',
   },
   'jvm-spring': {
     does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`, `-- WORD` chooses scenarios',

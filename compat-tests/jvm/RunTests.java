@@ -3,6 +3,7 @@ import java.io.StringWriter;
 import java.util.Arrays;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.TagFilter;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
@@ -12,8 +13,10 @@ import org.junit.platform.launcher.core.LauncherFactory;
 public class RunTests implements TestExecutionListener {
   public static void main(String[] packages) {
     var selectors = Arrays.stream(packages).map(DiscoverySelectors::selectPackage).toList();
-    var request = LauncherDiscoveryRequestBuilder.request().selectors(selectors).build();
-    LauncherFactory.create().execute(request, new RunTests());
+    var request = LauncherDiscoveryRequestBuilder.request().selectors(selectors);
+    var excluded = System.getProperty("excludedGroups");
+    if (excluded != null) request.filters(TagFilter.excludeTags(excluded));
+    LauncherFactory.create().execute(request.build(), new RunTests());
     boolean leaked = ProcessHandle.current().children().findAny().isPresent();
     System.out.println((leaked ? "not ok" : "ok") + " each broker is closed after its test class");
   }

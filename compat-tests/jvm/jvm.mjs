@@ -1,6 +1,7 @@
 /**
  * `npm run test:compat -- jvm`: runs the JUnit tests of `integrations/jvm` with and without Spring on the classpath, and
  * checks how the executable is found. A script that runs the built CLI stands in for the single executable.
+ * `--short` leaves out the tests tagged `real-time`, which a stall of the machine can fail.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -54,7 +55,14 @@ async function killAndCheck(jvm) {
 }
 
 const withoutSpring = filesIn(dirname(jars)).filter((jar) => !/spring[^/]*$/.test(jar));
-const tests = java(withoutSpring, [`-Dsamsa.executable=${join(home, name)}`, 'RunTests', 'dev.samsa.junit', 'example']);
+const excluded = process.argv.includes('--short') ? ['-DexcludedGroups=real-time'] : [];
+const tests = java(withoutSpring, [
+  `-Dsamsa.executable=${join(home, name)}`,
+  ...excluded,
+  'RunTests',
+  'dev.samsa.junit',
+  'example',
+]);
 
 await scenario('the executable is found on the PATH, and exits when the JVM is killed with SIGKILL', () =>
   killAndCheck(hold({ PATH: [join(home, 'empty'), join(home, 'bin')].join(delimiter) })),

@@ -79,7 +79,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   let ports: StoragePorts = {};
   const faults = new Faults({ clock, disk: () => ports.fs ?? null, ownClientId: OWN_CLIENT_ID });
   const earlierTopics = new EarlierTopics();
-  const consumers = new ConnectedConsumers(wallClock, OWN_CLIENT_ID);
+  const consumers = new ConnectedConsumers(options.consumerClock ?? wallClock, OWN_CLIENT_ID);
   const diagnostics = { trace: new TraceLog(), findings: new FindingLog(), clock: wallClock };
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);

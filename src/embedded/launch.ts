@@ -21,7 +21,7 @@ import { createMissingTopics } from './start-topics.ts';
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
-/** Options that only `samsa start --test` sets. */
+/** Options that only `samsa start --test` and tests set. */
 export interface InternalOptions {
   /**
    * If true, the `http.listeners` port is bound at startup, but the HTTP server is not loaded until a client connects.
@@ -29,6 +29,8 @@ export interface InternalOptions {
   readonly defersHttp?: boolean;
   /** The environment from which `KAFKA_CREATE_TOPICS` is read. */
   readonly env?: NodeJS.ProcessEnv;
+  /** Measures how long a reset waits for connected consumers. Default: real time. */
+  readonly consumerClock?: Clock;
 }
 
 export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {

@@ -228,12 +228,19 @@ describe('a fault that never fired', () => {
 });
 
 describe('scenarios', () => {
+  const retry = { initialRetryTime: 10, maxRetryTime: 100, retries: 1000 };
   const kafkaOf = ({ addresses }: EmbeddedBroker) =>
-    new Kafka({ brokers: addresses, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 10 } });
+    new Kafka({
+      brokers: addresses,
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: NEVER_MS,
+      requestTimeout: NEVER_MS,
+      retry,
+    });
 
   /** Starts a consumer of `b`, and resolves once it has committed two records. */
   async function consuming(broker: EmbeddedBroker) {
-    const consumer = kafkaOf(broker).consumer({ groupId: 'g', heartbeatInterval: 20 });
+    const consumer = kafkaOf(broker).consumer({ groupId: 'g', heartbeatInterval: 20, sessionTimeout: NEVER_MS });
     const seen = { values: [] as string[], memberIds: [] as string[] };
     consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => void seen.memberIds.push(payload.memberId));
     onTestFinished(() => consumer.disconnect());
@@ -282,7 +289,7 @@ describe('scenarios', () => {
 
   test('fenceProducer() aborts the open transaction, and its producer cannot commit', async () => {
     const { broker } = await started();
-    const producer = kafkaOf(broker).producer({ transactionalId: 'tx', retry: { retries: 5 } });
+    const producer = kafkaOf(broker).producer({ transactionalId: 'tx', transactionTimeout: 900_000, retry });
     onTestFinished(() => producer.disconnect());
     await producer.connect();
     const transaction = await producer.transaction();

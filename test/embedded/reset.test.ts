@@ -7,8 +7,11 @@ import {
 import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
 import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../protocol/schema/90-describe-share-group-offsets.ts';
-import { type EmbeddedBroker, type StartBrokerOptions, startBroker, startCluster } from '../../src/index.ts';
+import { launchCluster } from '../../src/embedded/cluster/launch-cluster.ts';
+import { launchBroker } from '../../src/embedded/launch-broker.ts';
+import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
 
@@ -147,6 +150,13 @@ describe('reset', () => {
 describe('reset with connected consumers', () => {
   const UNKNOWN_MEMBER_ID = 25;
   const groupId = 'billing';
+  /** A reset gives up on a consumer that takes seconds to react. On this clock, it never does. */
+  const consumerClock = new StoppedClock();
+  async function started(): Promise<EmbeddedBroker> {
+    const broker = await launchBroker({ consumerClock });
+    onTestFinished(() => broker.close());
+    return broker;
+  }
   const join = (client: RawClient) =>
     client.request(api.joinGroup, 3, {
       groupId,
@@ -171,8 +181,8 @@ describe('reset with connected consumers', () => {
   }
 
   test.each([
-    ['broker', () => startBroker()],
-    ['cluster', () => startCluster({ brokers: 1 })],
+    ['broker', () => launchBroker({ consumerClock })],
+    ['cluster', () => launchCluster({ brokers: 1, consumerClock })],
   ])('of a %s keeps the data until a member rejoins, and then starts it at offset 0', async (_, start) => {
     const broker = await start();
     onTestFinished(() => broker.close());
@@ -196,7 +206,7 @@ describe('reset with connected consumers', () => {
   });
 
   test('of a cluster does not lower the leader epoch of a consumed topic, which librdkafka would ignore', async () => {
-    const cluster = await startCluster({ brokers: 1, topics: { orders: 1 } });
+    const cluster = await launchCluster({ brokers: 1, topics: { orders: 1 }, consumerClock });
     onTestFinished(() => cluster.close());
     const leaderEpoch = async () => (await cluster.getTopicMetadata('orders')).partitions[0]!.leaderEpoch;
     await cluster.restart(1);

@@ -68,7 +68,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     network: new ClusterNetwork(new SimulatedNetwork({ clock, random: systemRandom })),
     faults: new Faults({ clock: testClock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
     earlierTopics: new EarlierTopics(),
-    consumers: new ConnectedConsumers(clock, OWN_CLIENT_ID),
+    consumers: new ConnectedConsumers(options.consumerClock ?? clock, OWN_CLIENT_ID),
     clock,
     diagnostics: { trace: new TraceLog(), findings: new FindingLog() },
     nodeClock,

@@ -10,8 +10,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+/** A reset waits only 2 s for an evicted consumer to rejoin. */
+@Tag("real-time")
 @SamsaTest(topics = "orders")
 class ConnectedConsumerTest {
   private final List<String> received = new CopyOnWriteArrayList<>();
