@@ -1,6 +1,7 @@
 /**
  * Correct applications in all three libraries run on a cluster while their instances and the brokers are restarted in
- * turn. There must be no warning. `--minutes N` sets the duration, and `--libraries kafkajs,java` the clients.
+ * turn. There must be no warning, and every group must catch up in the end. `--minutes N` sets the duration, and
+ * `--libraries kafkajs,java` the clients.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -18,6 +19,7 @@ const INSTANCES = 3;
 const INSTANCE_RESTART_MS = 4000;
 const BROKER_RESTART_MS = 20_000;
 const GRACE_MS = 30_000;
+const CATCH_UP_MS = 240_000;
 
 const options = { minutes: { type: 'string', default: '30' }, libraries: { type: 'string' } };
 const { minutes, libraries: chosen } = parseArgs({ options }).values;
@@ -78,6 +80,13 @@ async function runApplication(actors, library, protocol, endMs) {
     producer = actors.start(producing);
     await untilReady(producer, 'sent');
   }
+  await stop(producer);
+  sent += producer.count('sent');
+  // A classic group can stall for as long as the restarts last. If a member leaves during a rebalance and the coordinator
+  // then moves, the new one still knows that member, and waits for its session to expire, which takes longer than the
+  // time to the next move.
+  await control('POST', `/groups/${name}/wait`, { timeoutMs: CATCH_UP_MS });
+  for (const instance of instances) records += instance.count('record');
   const errors = `last errors: ${producer.lastError() ?? 'none'}; ${instances[0].lastError() ?? 'none'}`;
   console.log(`# ${name}: ${restarts} restarts, ${sent} records sent, ${records} received; ${errors}`);
   return { name, records };
