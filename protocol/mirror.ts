@@ -57,13 +57,24 @@ export function mirrorOperationOf(transactionalId: string | null): MirrorRequest
  * from 0, so they never reach this range.
  */
 const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
+/** The part of that range for each cluster that the batches have passed through. There is room for 4,096. */
+const IDS_PER_GENERATION = 2 ** 40;
 
 /**
- * Maps a source producer ID to the ID under which its mirrored batches are stored. The mapping is idempotent, so a
- * mirror topic can itself be mirrored.
+ * Maps a source producer ID to the ID under which its mirrored batches are stored. An ID that the source has itself
+ * copied moves on by one generation, so that it stays distinct from the source's own producers. Apply it only once.
  */
 export function mirroredProducerId(producerId: number): number {
-  return producerId < 0 ? producerId : FIRST_MIRRORED_PRODUCER_ID + (producerId % FIRST_MIRRORED_PRODUCER_ID);
+  if (producerId < 0) return producerId;
+  const shift = producerId < FIRST_MIRRORED_PRODUCER_ID ? 0 : IDS_PER_GENERATION;
+  return (
+    FIRST_MIRRORED_PRODUCER_ID + (((producerId % FIRST_MIRRORED_PRODUCER_ID) + shift) % FIRST_MIRRORED_PRODUCER_ID)
+  );
+}
+
+/** Returns an ID that `mirroredProducerId` maps to `storedId`. */
+export function sourceProducerId(storedId: number): number {
+  return FIRST_MIRRORED_PRODUCER_ID + ((storedId - IDS_PER_GENERATION) % FIRST_MIRRORED_PRODUCER_ID);
 }
 
 /**

@@ -347,7 +347,10 @@ class LogLoader {
     for (const baseOffset of offsets) {
       const path = this.#segments.get(baseOffset)?.path('.txnindex');
       const bytes = path === undefined ? null : this.#storage.fs.startup.readFile(path);
-      if (bytes === null || new TransactionIndex(bytes).isSane(baseOffset)) continue;
+      if (bytes === null) continue;
+      const index = new TransactionIndex(bytes);
+      this.#segments.get(baseOffset)!.countStored(index);
+      if (index.isSane(baseOffset)) continue;
       this.#logger.warn({ path }, 'a transaction index is unreadable; rebuilding the indexes from the log');
       this.#indexed.delete(baseOffset);
     }

@@ -162,6 +162,13 @@ export class LogOpener {
           (sum, { config, producers }) => sum + (config.mirror === null ? 0 : producers.size),
           0,
         ),
+      roomForMirroredAborts: () =>
+        this.#options
+          .logsIn(home)
+          .reduce(
+            (room, each) => room - (each.config.mirror === null ? 0 : each.abortedCount),
+            this.#options.maxMirroredAborts ?? Number.POSITIVE_INFINITY,
+          ),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       onOtherFailure: () => {

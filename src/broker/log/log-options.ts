@@ -78,6 +78,8 @@ export interface LogOptions {
   readonly diskSpace?: DiskSpace | undefined;
   /** Counts the producers of all mirror partitions in the same log directory. */
   readonly mirroredProducers?: () => number;
+  /** Returns how many more aborted transactions those partitions may have. */
+  readonly roomForMirroredAborts?: () => number;
   /** Called with the affected offset range when corruption is reported through `Log.reportCorruption`. */
   readonly onCorruption?: (from: number, to: number) => void;
   /** Called once when the disk fails. The log then rejects all operations. */

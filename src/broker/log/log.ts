@@ -82,7 +82,14 @@ export class Log {
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
-    this.#appender = new Appender(this.#state, options.clock, writes, options.diskSpace, options.mirroredProducers);
+    this.#appender = new Appender(
+      this.#state,
+      options.clock,
+      writes,
+      options.diskSpace,
+      options.mirroredProducers,
+      options.roomForMirroredAborts,
+    );
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
     this.#queue = new WorkQueue((appends) => {
@@ -195,6 +202,11 @@ export class Log {
 
   get segmentCount(): number {
     return this.#state.segments.size;
+  }
+
+  /** See `LogState.abortedCount`. */
+  get abortedCount(): number {
+    return this.#state.abortedCount;
   }
 
   get diskSpace(): DiskSpace | undefined {

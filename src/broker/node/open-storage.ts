@@ -156,6 +156,7 @@ function openLogs(
     isCordoned: (logDir) => view.isCordoned(logDir) || diskSpaces.get(logDir)?.isFull === true,
     cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
+    maxMirroredAborts: config.samsaMirrorMaxAbortedTransactions,
     maxOpenFiles: config.samsaLogMaxOpenFiles,
     recoveryParallelism: config.numRecoveryThreadsPerDataDir * config.logDirs.length,
     retentionCheckIntervalMs: config.logRetentionCheckIntervalMs,

@@ -7,6 +7,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
@@ -14,9 +15,10 @@ import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
-import { createMirrorTopic } from '../../../src/admin/mirror/mirror-topics.ts';
+import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
+import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
@@ -239,6 +241,75 @@ it('a source cannot fill the heap with producer IDs, even in several partitions'
   vi.spyOn(log.producers, 'size', 'get').mockReturnValue(300_000);
   await expect(append(1, 0, 2)).rejects.toThrow('at most 300000 producers');
   await append(0, 1, 1);
+});
+
+it('a source cannot fill the memory with aborted transactions, across partitions, restarts and deletions', async () => {
+  const world = new Sites(1);
+  const site = await world.open({ 'samsa.mirror.max.aborted.transactions': '3' });
+  const { cluster } = site;
+  const configs = new Map(Object.entries({ 'segment.ms': '1', 'file.delete.delay.ms': '900000' }));
+  await world.finish(createMirrorTopic(cluster, { name: 'copy', partitions: 2, configs, mirror: 'old', source: 'x' }));
+  const [first, second] = [0, 1].map((partition) => ({ topic: 'copy', partition }));
+  // Each transaction gets its own segment.
+  const append = (place: typeof first, baseOffset: number, type: 'abort' | 'commit') => {
+    const producer = { producerId: 1, producerEpoch: 0 };
+    const timestamp = world.time.now() + 10 * baseOffset;
+    const records = Buffer.concat([
+      buildBatch([{ ...EMPTY, timestamp }], { ...producer, baseOffset, baseSequence: 0, isTransactional: true }),
+      buildEndTxnMarker({ ...producer, type, timestamp, coordinatorEpoch: 0, baseOffset: baseOffset + 1 }),
+    ]);
+    return world.finish(cluster.retrying(() => sendMirrorOperation(cluster, place!, 'append', records)));
+  };
+  const expectRefusal = () =>
+    expect(append(second, 2, 'abort')).rejects.toThrow('raise samsa.mirror.max.aborted.transactions');
+  for (const offset of [0, 2, 4]) await append(first, offset, 'abort');
+  await append(second, 0, 'commit');
+  await expectRefusal();
+  await world.run(120_000);
+  world.kill(site);
+  await world.revive(site);
+  await expectRefusal();
+  // Deleted segments keep their indexes until their files are removed.
+  await world.finish(cluster.retrying(() => deleteRecords(cluster, [first!], 6)));
+  await world.run(600_000);
+  await expectRefusal();
+  await world.run(700_000);
+  await append(second, 2, 'abort');
+});
+
+it('a delivery is not mistaken for a batch of an earlier cluster that had the same producer ID', async () => {
+  const { world, old, fresh } = await start();
+  const topic = { name: 'jobs', partitions: 1, configs: new Map(), mirror: 'restore', source: 'x' };
+  await world.finish(createMirrorTopic(old.cluster, topic));
+  // Every cluster numbers its producers from 0, and an open transaction must still be aborted by each promotion.
+  const record = { ...EMPTY, timestamp: world.time.now(), value: Buffer.from('"first"') };
+  const header = { producerEpoch: 0, baseSequence: 0 };
+  const batches = [0, 1, 2, 3].map((producerId) =>
+    buildBatch([record], { ...header, producerId, baseOffset: producerId, isTransactional: producerId === 3 }),
+  );
+  const place = { topic: 'jobs', partition: 0 };
+  await world.finish(
+    old.cluster.retrying(() => sendMirrorOperation(old.cluster, place, 'append', Buffer.concat(batches))),
+  );
+  await world.finish(promoteTopics(old.cluster, ['jobs']));
+  await world.finish(old.jobs.add('delayed', { delayMs: 30_000 }));
+  await world.mirror(old, fresh);
+  let isStalled = true;
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(function (this: Cluster, ...args) {
+    const isCopying =
+      (args[2] as unknown) === FETCH && args[1][0]?.topic === '__scheduled_messages' && Object(args[3]).maxBytes > 1;
+    return isStalled && isCopying ? Promise.reject(new Error('unreachable')) : toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const promotion = promoteMirror(fresh.cluster, 'old', { idleMs: 2000 });
+  await world.run(35_000);
+  isStalled = false;
+  expect((await world.finish(promotion)).copied!.delayedMessages).toBe(1);
+  for (const { broker } of world.nodes) {
+    const { log } = broker.replicas.get(place);
+    expect(log.lastStableOffset).toBe(log.logEndOffset);
+  }
 });
 
 it('dead letters of compressed jobs are stored compressed', async () => {

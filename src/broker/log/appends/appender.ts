@@ -12,7 +12,7 @@ import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
-import { adoptBatch, checkMirroredProducers, mirrorBatches } from './mirror-batches.ts';
+import { adoptBatch, checkMirroredAborts, checkMirroredProducers, mirrorBatches } from './mirror-batches.ts';
 import type { BatchGroup, Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
@@ -102,6 +102,7 @@ export class Appender {
   readonly #writes: DiskWrites;
   readonly #diskSpace: DiskSpace | undefined;
   readonly #mirroredProducers: () => number;
+  readonly #roomForMirroredAborts: () => number;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -113,7 +114,9 @@ export class Appender {
     writes: DiskWrites,
     diskSpace: DiskSpace | undefined,
     mirroredProducers = () => log.producers.size,
+    roomForMirroredAborts = () => Number.POSITIVE_INFINITY,
   ) {
+    this.#roomForMirroredAborts = roomForMirroredAborts;
     this.#mirroredProducers = mirroredProducers;
     this.#log = log;
     this.#clock = clock;
@@ -309,6 +312,8 @@ export class Appender {
     const info = { baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset, isDuplicate: false };
     if (last === undefined) return { pending, info, bytes: null };
     checkMirroredProducers(this.#log, found, this.#mirroredProducers);
+    // A promotion must always be able to abort the open transactions.
+    if (operation === 'append') checkMirroredAborts(this.#log, found, this.#roomForMirroredAborts);
     if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     for (const batch of found) {

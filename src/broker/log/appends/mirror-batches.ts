@@ -1,6 +1,11 @@
 /** Determines which batches the leader of a mirror partition appends to its log (ADR 0093). */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { MAX_APPEND_OFFSETS, type MirrorOperation, mirroredProducerId } from '../../../../protocol/mirror.ts';
+import {
+  MAX_APPEND_OFFSETS,
+  type MirrorOperation,
+  mirroredProducerId,
+  sourceProducerId,
+} from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
 import { integerKey } from '../../../common/collections/safe-keys.ts';
@@ -72,6 +77,21 @@ export function checkMirroredProducers(log: LogState, batches: readonly BatchVie
 }
 
 /**
+ * Transaction indexes stay in memory, and one `read_committed` fetch may have to search all of a partition's.
+ * @param room returns how many more aborted transactions the mirror partitions in the log's directory may have
+ * @throws POLICY_VIOLATION if the batches abort more than that
+ */
+export function checkMirroredAborts(log: LogState, batches: readonly BatchView[], room: () => number): void {
+  const aborts = batches.filter((each) => each.isControl && each.producerId >= 0 && readMarker(each)?.type === 'abort');
+  if (aborts.length === 0 || aborts.length <= room()) return;
+  throw new KafkaError(
+    'POLICY_VIOLATION',
+    `cannot copy into ${log.name}: the mirrors and restores in its log directory have too many aborted transactions. ` +
+      'If you trust the source, raise samsa.mirror.max.aborted.transactions and restart the brokers',
+  );
+}
+
+/**
  * Rewrites a batch from the source cluster with this cluster's leader epoch and with a producer ID that cannot collide
  * with a local producer's.
  */
@@ -83,14 +103,17 @@ export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
   if (producerId !== batch.producerId) batch.setProducerId(producerId);
 }
 
-/** Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. */
+/**
+ * Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. Like batches
+ * from the source, they get their stored producer IDs from `adoptBatch`.
+ */
 export function abortMarkers(producers: Iterable<ProducerEntry>, baseOffset: number, timestamp: number): Buffer[] {
   return [...producers]
     .filter(({ currentTransactionFirstOffset }) => currentTransactionFirstOffset >= 0)
     .map(({ producerId, producerEpoch, coordinatorEpoch }, at) =>
       buildEndTxnMarker({
         type: 'abort',
-        producerId,
+        producerId: sourceProducerId(producerId),
         producerEpoch,
         timestamp,
         coordinatorEpoch: Math.max(coordinatorEpoch, 0),

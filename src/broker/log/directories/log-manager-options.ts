@@ -43,6 +43,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly assignedLogs?: (directoryId: string) => readonly TopicIdPartition[];
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
+  /** `samsa.mirror.max.aborted.transactions`. */
+  readonly maxMirroredAborts?: number;
   /**
    * How many logs are recovered concurrently after a crash: `num.recovery.threads.per.data.dir` times the number of
    * directories.

@@ -33,6 +33,7 @@ export class SegmentIndex {
   #unwritten: ActiveIndexes | undefined;
   #writes = 0;
   #transactions: TransactionIndex | undefined;
+  #storedAbortedCount = 0;
   #hasTransactionFile: boolean;
   #isWritten: boolean;
 
@@ -59,7 +60,16 @@ export class SegmentIndex {
 
   /** Whether the segment may contain markers of aborted transactions. */
   get hasTransactions(): boolean {
-    return this.#hasTransactionFile || (this.#active?.transactions.count ?? this.#transactions?.count ?? 0) > 0;
+    return this.#hasTransactionFile || this.abortedCount > 0;
+  }
+
+  get abortedCount(): number {
+    return this.#active?.transactions.count ?? this.#transactions?.count ?? this.#storedAbortedCount;
+  }
+
+  /** Remembers the size of the `.txnindex` that was found at startup, so that `abortedCount` need not load it. */
+  countStored({ count }: TransactionIndex): void {
+    this.#storedAbortedCount = count;
   }
 
   /** The active segment's indexes, for reading. */

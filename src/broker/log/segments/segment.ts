@@ -106,6 +106,16 @@ export class Segment {
     return this.#index.hasTransactions;
   }
 
+  /** The number of aborted transactions whose markers are in the segment. */
+  get abortedCount(): number {
+    return this.#index.abortedCount;
+  }
+
+  /** See `SegmentIndex.countStored`. */
+  countStored(transactions: TransactionIndex): void {
+    this.#index.countStored(transactions);
+  }
+
   path(suffix: SegmentSuffix): string {
     return this.#files.path(suffix);
   }

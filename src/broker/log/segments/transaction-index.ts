@@ -3,6 +3,7 @@
  * bytes: version 0 (int16), then producer ID, first offset, last offset (the marker's) and last stable offset (int64
  * each).
  */
+import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import { ensureCapacity } from './offset-index.ts';
 
 const ENTRY_BYTES = 34;
@@ -99,10 +100,10 @@ export class TransactionIndex {
   at(entry: number): AbortedTransaction {
     const at = entry * ENTRY_BYTES;
     return {
-      producerId: Number(this.#bytes.readBigInt64BE(at + 2)),
-      firstOffset: Number(this.#bytes.readBigInt64BE(at + 10)),
-      lastOffset: Number(this.#bytes.readBigInt64BE(at + 18)),
-      lastStableOffset: Number(this.#bytes.readBigInt64BE(at + 26)),
+      producerId: readInt64(this.#bytes, at + 2),
+      firstOffset: readInt64(this.#bytes, at + 10),
+      lastOffset: readInt64(this.#bytes, at + 18),
+      lastStableOffset: readInt64(this.#bytes, at + 26),
     };
   }
 }

@@ -328,6 +328,13 @@ export const samsaKeys = {
     importance: 'LOW',
     description: 'The directory that holds the client properties of each mirror, including credentials.',
   },
+  'samsa.mirror.max.aborted.transactions': {
+    type: 'INT',
+    default: '500000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    description: 'The maximum number of aborted transactions in unfinished mirrors and restores, per log directory.',
+  },
   'samsa.remote.storage': {
     type: 'STRING',
     default: null,
