@@ -32,6 +32,8 @@ import { valuesOf } from './topics.ts';
 
 /** The limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
 const MAX_PENDING = 2 ** 21;
+/** An open transaction takes several times the memory of a message. */
+const MAX_OPEN_TRANSACTIONS = 10_000;
 /** A delivery has at most 500 messages. */
 const MAX_DELIVERY_BYTES = 8 * 1024;
 /** The largest batches of a scheduler have a few ten thousand tombstones. */
@@ -94,10 +96,11 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
       pending.delete(id);
       inDoubt.delete(id);
     } else if (copies.has(partitionKey(targetOf(value)))) {
-      if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany();
+      if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany(`${MAX_PENDING} delayed messages`);
       if (!batch.isTransactional) return void pending.set(id, offset);
       getOrInsert(uncommitted, integerKey(batch.producerId), () => []).push([id, offset]);
       uncommittedCount++;
+      if (uncommitted.size > MAX_OPEN_TRANSACTIONS) throw tooMany(`${MAX_OPEN_TRANSACTIONS} open transactions`);
     }
   };
   const endTransaction = (batch: BatchView, marker: Record): void => {
@@ -142,11 +145,8 @@ function hasHeaders(batch: BatchView): boolean {
   return false;
 }
 
-function tooMany(): KafkaError {
-  return new KafkaError(
-    'POLICY_VIOLATION',
-    `cannot copy over ${MAX_PENDING} delayed messages of one scheduler partition`,
-  );
+function tooMany(what: string): KafkaError {
+  return new KafkaError('POLICY_VIOLATION', `cannot copy over ${what} of one scheduler partition`);
 }
 
 /**

@@ -16,7 +16,7 @@ import { retry } from '../../common/async/retry.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { Excerpt } from '../../common/records/excerpt.ts';
+import { type Excerpt, MAX_HEADERS } from '../../common/records/excerpt.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
@@ -37,6 +37,8 @@ const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
  */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
+/** The largest compressed record that is copied, whatever the dead-letter topic accepts. */
+const MAX_ORIGINAL_BYTES = 16 * 1024 ** 2;
 const MIN_COMPRESSED_BYTES = 1024;
 /**
  * No quota applies to dead letters, and copies of compressed records can be far larger than what their producer was
@@ -80,7 +82,33 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   if (deadLetters === undefined) return;
   const { topic, copiesRecords } = deadLetters;
   await withRetries(() => prepareTopic(topic, ports), dead.signal, ports.clock);
+  // Pause between the parts, when no records are held in memory.
+  for (let from: number | undefined = 0; from !== undefined; ) {
+    const pauseMs = copiesRecords ? pauseMsOf(dead, ports) : 0;
+    if (pauseMs > 0) await sleep(ports.clock, pauseMs, dead.signal);
+    from = await writePart(dead, deadLetters, from, ports);
+  }
+}
+
+function pauseMsOf({ partition }: DeadRecords, { excessUntilMs, clock }: DeadLetterPorts): number {
+  return (excessUntilMs.get(partition) ?? 0) - EXCESS_BURST_MS - clock.monotonic();
+}
+
+/**
+ * Writes the letters from offset `from` until it has read about `MAX_BYTES` of originals, or has to pause. Resolves with
+ * the offset at which to continue, if any.
+ */
+async function writePart(
+  dead: DeadRecords,
+  { topic, copiesRecords }: { readonly topic: string; readonly copiesRecords: boolean },
+  from: number,
+  ports: DeadLetterPorts,
+): Promise<number | undefined> {
   const maxRecordsBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
+  // A record may fit once its headers are left out.
+  const maxOriginalBytes = Math.min(maxRecordsBytes + MAX_BYTES, MAX_ORIGINAL_BYTES);
+  // Each letter keeps all the originals in memory that were read with its own.
+  let readBytes = 0;
   let letters: NewRecord[] = [];
   let bytes = 0;
   let compression: CompressionType = 'none';
@@ -95,8 +123,15 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   };
   let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
   for (const run of dead.runs) {
-    for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) {
-      if (offset >= originals.nextOffset) originals = await awaitOriginals(dead, offset, ports);
+    for (let offset = Math.max(run.firstOffset, from); offset <= run.lastOffset; offset++) {
+      if (offset >= originals.nextOffset) {
+        if (letters.length > 0 && (readBytes >= MAX_BYTES || pauseMsOf(dead, ports) > 0)) {
+          await flush();
+          return offset;
+        }
+        originals = await awaitOriginals(dead, offset, maxOriginalBytes, ports);
+        readBytes += originals.bytes ?? 0;
+      }
       const original = originals.byOffset.get(offset);
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
@@ -109,6 +144,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     }
   }
   await flush();
+  return undefined;
 }
 
 /** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
@@ -171,7 +207,8 @@ function lettersFor(
     ...withError.headers,
     { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
   ];
-  return [{ ...copies[0]!, headers }, ...copies, withError];
+  // A letter with too many headers would stop the readers of the dead-letter topic.
+  return [...(headers.length > MAX_HEADERS ? [] : [{ ...copies[0]!, headers }]), ...copies, withError];
 }
 
 function bytesOf({ key, value, headers = [] }: NewRecord): number {
@@ -184,6 +221,8 @@ function bytesOf({ key, value, headers = [] }: NewRecord): number {
 interface Originals {
   readonly byOffset: ReadonlyMap<number, Record>;
   readonly nextOffset: number;
+  /** Their total size, uncompressed. */
+  readonly bytes?: number;
   readonly compression?: CompressionType;
   /** The average size of a record in the stored batch. */
   readonly storedBytesEach?: number;
@@ -196,22 +235,31 @@ interface Originals {
 async function awaitOriginals(
   { partition, signal }: DeadRecords,
   offset: number,
+  maxRecordBytes: number,
   ports: DeadLetterPorts,
 ): Promise<Originals> {
-  const pauseMs = (ports.excessUntilMs.get(partition) ?? 0) - EXCESS_BURST_MS - ports.clock.monotonic();
-  if (pauseMs > 0) await sleep(ports.clock, pauseMs, signal);
-  return withRetries(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
-    if (signal.aborted || !(error instanceof KafkaError)) throw error;
-    const { localStartOffset } = partition.log;
-    return { byOffset: new Map(), nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY };
-  });
+  return withRetries(() => readOriginals(partition, offset, maxRecordBytes, ports), signal, ports.clock).catch(
+    (error) => {
+      if (signal.aborted || !(error instanceof KafkaError)) throw error;
+      const { localStartOffset } = partition.log;
+      return {
+        byOffset: new Map(),
+        nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY,
+      };
+    },
+  );
 }
 
 /**
  * Reads the original records from the batch that contains `offset`. A record that cannot be read is dead-lettered
  * without its key and value.
  */
-async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
+async function readOriginals(
+  partition: Partition,
+  offset: number,
+  maxRecordBytes: number,
+  ports: DeadLetterPorts,
+): Promise<Originals> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
   await nextTurn(ports.clock);
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
@@ -222,7 +270,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   if (reads[0]!.pending !== undefined) {
     // The records are still being fetched from remote storage. The read has already waited, so retry immediately.
     release();
-    return readOriginals(partition, offset, ports);
+    return readOriginals(partition, offset, maxRecordBytes, ports);
   }
   const { error } = reads[0]!;
   if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
@@ -235,13 +283,14 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
     // corruption.
     if (batch === undefined || !batch.isValid()) return none(offset + 1);
     if (batch.isControl) return none(batch.nextOffset);
-    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
+    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES, maxRecordBytes };
     const copy = await ports.excerpt(batch.bytes(), limits);
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return {
       byOffset: new Map(Array.from(inlineRecords(part), (each) => [each.offset, each])),
       nextOffset: part.nextOffset,
+      bytes: copy.length,
       compression: batch.compression,
       storedBytesEach: batch.sizeInBytes / Math.max(batch.count, 1),
     };

@@ -18,7 +18,7 @@ import { decompression, runElsewhere, tryHere } from './decompression.ts';
  */
 const MAX_OBJECTS = 20_000;
 /** The maximum number of headers per record, because a record cannot be decoded incrementally. */
-const MAX_HEADERS = 10_000;
+export const MAX_HEADERS = 10_000;
 /** The limit for a compressed message from before Kafka 0.11, whose inner messages are all decoded at once. */
 const MAX_LEGACY_BYTES = 16 * 1024 ** 2;
 

@@ -1,6 +1,7 @@
 /** Tests the dead-letter topics of share groups. The headers and rules match Apache Kafka 4.4 (KIP-1191). */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
@@ -60,6 +61,41 @@ it('a dead letter includes the original key and value if they fit within max.mes
     const expected = values.map((value, i) => (i === 7 ? 'null null' : `key ${i} ${value}`)).slice(2);
     expect(letters.map(({ key, value }) => `${key} ${value}`)).toEqual(expected);
     expect(headersOf(letters[0]!)).not.toHaveProperty('own');
+  }));
+
+it('a compressed record above 16 MiB is not loaded for its dead letter, whatever the dead-letter topic accepts', () =>
+  Scene.of(
+    { group: COPYING, topic: { 'compression.type': 'zstd', 'max.message.bytes': '100000000' } },
+    async (scene) => {
+      await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '100000000' });
+      await scene.send([{ value: Buffer.alloc(17 * 1024 ** 2) }]);
+      const a = await scene.member();
+      await a.take();
+      await a.say([0, 0, REJECT]);
+      await scene.world.sleep(1000);
+      expect((await scene.read(DLQ)).map(({ value }) => value?.length)).toEqual([undefined]);
+    },
+  ));
+
+it('small dead letters are written before they hold many large batches in memory', () =>
+  Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    const jobs = scene.world.broker.replicas.get({ topic: 'jobs', partition: 0 });
+    for (let at = 0; at < 4; at++) {
+      const values = [Buffer.from(`small ${at}`), Buffer.alloc(600_000)];
+      await jobs.append(
+        buildBatch(values.map((value) => ({ timestamp: scene.world.time.now(), key: null, value }))),
+        'client',
+      );
+    }
+    const a = await scene.member();
+    expect(await a.take()).toBe('0-7#1');
+    const send = vi.spyOn(BrokerClient.prototype, 'send');
+    onTestFinished(() => send.mockRestore());
+    await a.say([0, 7, REJECT, ACCEPT, REJECT, ACCEPT, REJECT, ACCEPT, REJECT, ACCEPT]);
+    await scene.world.sleep(1000);
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual([0, 1, 2, 3].map((at) => `small ${at}`));
+    expect(send.mock.calls.filter(([, [{ name }]]) => name === 'ProduceRequest')).toHaveLength(2);
   }));
 
 it('a new partition leader finishes writing the dead letters that the previous leader left unfinished', () =>

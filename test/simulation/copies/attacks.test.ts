@@ -26,6 +26,7 @@ import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
+import { excerpt } from '../../../src/common/records/excerpt.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import { AUTHORIZER, Sites } from './sites.ts';
 
@@ -345,6 +346,22 @@ it('dead letters that are much larger than their originals are written slowly', 
   await world.until('all are dead-lettered', () => log.logEndOffset === 16, 60_000);
 });
 
+it('a job with as many headers as a reader accepts does not make the dead letters unreadable', async () => {
+  const world = new Sites(1);
+  const site = await world.open();
+  await world.createQueue(site);
+  const headers = Array(9999).fill({ key: 'h', value: null });
+  const records = buildBatch([{ timestamp: world.time.now(), key: null, value: Buffer.from('"job"'), headers }]);
+  await world.finish(world.nodes[0]!.broker.replicas.get({ topic: 'jobs', partition: 0 }).append(records, 'client'));
+  await world.work(site, () => 'reject');
+  expect(await world.deadLetters(site)).toEqual(['job']);
+  // The HTTP API and the console read through `excerpt`.
+  const { log } = world.nodes[0]!.broker.replicas.get({ topic: 'dlq.jobs', partition: 0 });
+  const read = await world.finish(log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' }));
+  const limits = { fromOffset: 0, maxRecords: 1, maxBytes: 1 };
+  expect(() => excerpt.run({ records: Buffer.concat(read.records), ...limits })).not.toThrow();
+});
+
 it('delayed messages that their topic rejects do not keep the broker busy', async () => {
   const world = new Sites(1);
   const { cluster } = await world.open();
@@ -376,6 +393,20 @@ it.each([
     isBeforeCut: () => true,
   };
   await expect(findPending(log, new Map())).rejects.toThrow('no scheduler has written');
+});
+
+it("a source's scheduler log cannot have any number of open transactions", async () => {
+  const log = {
+    async *read() {
+      // The key and value of a message, with all fields zero.
+      const message = { timestamp: 0, key: Buffer.alloc(11), value: Buffer.alloc(22) };
+      for (let producerId = 0; producerId <= 10_000; producerId++)
+        yield [new BatchView(buildBatch([message], { producerId, isTransactional: true }))];
+    },
+    isBeforeCut: () => true,
+  };
+  const copies = Object.assign(new Map(), { has: () => true });
+  await expect(findPending(log, copies)).rejects.toThrow('over 10000 open transactions');
 });
 
 it("a backup waits for a queue's position while the leader of its partition is unavailable", async () => {
