@@ -66,15 +66,14 @@ const IDS_PER_GENERATION = 2 ** 40;
  */
 export function mirroredProducerId(producerId: number): number {
   if (producerId < 0) return producerId;
-  const shift = producerId < FIRST_MIRRORED_PRODUCER_ID ? 0 : IDS_PER_GENERATION;
+  const shift = isMirroredProducerId(producerId) ? IDS_PER_GENERATION : 0;
   return (
     FIRST_MIRRORED_PRODUCER_ID + (((producerId % FIRST_MIRRORED_PRODUCER_ID) + shift) % FIRST_MIRRORED_PRODUCER_ID)
   );
 }
 
-/** Returns an ID that `mirroredProducerId` maps to `storedId`. */
-export function sourceProducerId(storedId: number): number {
-  return FIRST_MIRRORED_PRODUCER_ID + ((storedId - IDS_PER_GENERATION) % FIRST_MIRRORED_PRODUCER_ID);
+export function isMirroredProducerId(producerId: number): boolean {
+  return producerId >= FIRST_MIRRORED_PRODUCER_ID;
 }
 
 /**

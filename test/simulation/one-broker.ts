@@ -62,9 +62,9 @@ export class OneBroker extends World {
   }
 
   /** @param properties client properties, as in the Java client */
-  newClient(properties: Readonly<Record<string, string>> = {}): Cluster {
+  newClient(properties: Readonly<Record<string, string>> = {}, host = 'client'): Cluster {
     const all = new Map(Object.entries({ 'bootstrap.servers': `${NODE}:9092`, ...properties }));
-    const ports = { clock: this.time, random: this.random, network: this.network.host('client') };
+    const ports = { clock: this.time, random: this.random, network: this.network.host(host) };
     return new Cluster(
       clientConfig(all, () => ''),
       ports,

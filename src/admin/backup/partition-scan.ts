@@ -2,6 +2,7 @@
 
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { controlType } from '../../../protocol/records/control.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { type Delivery, isAtOrBefore } from '../copy/pending-messages.ts';
@@ -48,6 +49,8 @@ export class PartitionScan {
    * `endOffset` is the offset after the last of them.
    */
   readonly cutOff = { count: 0, endOffset: 0 };
+  /** The number of aborted transactions up to the point in time. */
+  abortedCount = 0;
   /** The base sequence of the last non-transactional batch of each producer: restored, and not or not yet restored. */
   readonly #sequences = new Map<IntegerKey, number>();
   readonly #laterSequences = new Map<IntegerKey, number>();
@@ -90,6 +93,8 @@ export class PartitionScan {
     const marker = { offset, timestampMs, epoch, data: producer.open };
     producer.open = undefined;
     this.#lastMarkerMs = timestampMs;
+    if (offset < (requestedEnd ?? this.source.cutOffset) && timestampMs <= this.#timeMs() && isAbort(batch))
+      this.abortedCount++;
     if (requestedEnd !== undefined) {
       if (offset < Math.min(requestedEnd, this.source.cutOffset)) producer.keptThrough = offset;
       return;
@@ -173,6 +178,12 @@ export class PartitionScan {
  */
 function isEmpty(batch: BatchView): boolean {
   return batch.magic >= 2 && batch.count === 0;
+}
+
+/** A compressed marker is refused when it is copied. */
+function isAbort(marker: BatchView): boolean {
+  const [record] = marker.compression === 'none' ? records(marker) : [];
+  return record !== undefined && controlType(record) === 'abort';
 }
 
 function shortened(batch: BatchView, endOffset: number): BatchView {

@@ -29,9 +29,11 @@ import {
   type GroupOffset,
   groupsInUse,
   readGroupOffsets,
+  runningGroups,
   type SkippedGroup,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
+import { totalLimit } from '../copy/limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
@@ -119,6 +121,7 @@ interface Target {
 }
 
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+const MAX_ABORTS_CONFIG = 'samsa.mirror.max.aborted.transactions';
 const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
@@ -218,7 +221,7 @@ function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOf
 }
 
 /**
- * Leaves out the groups that consume other topics of this cluster. An edited archive could otherwise send their records
+ * Leaves out the groups that are running, or consume other topics of this cluster. An edited archive could otherwise send their records
  * to a dead-letter topic that its editor can read (ADR 0127).
  */
 async function withoutLocalGroups(
@@ -229,9 +232,11 @@ async function withoutLocalGroups(
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
   const others = new Set(await otherTopics(cluster, targets));
-  const local = new Set((await readGroupOffsets(cluster, others)).map(({ group }) => group));
+  const local = await runningGroups(cluster);
+  for (const { group } of await readGroupOffsets(cluster, others)) local.add(group);
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
-  if (kept.length > 0) note(`groups that consume other topics of this cluster keep their configs: ${someOf(kept)}`);
+  if (kept.length > 0)
+    note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
   return archived.filter(({ group }) => !local.has(group));
 }
 
@@ -418,6 +423,13 @@ async function planRestore(
     omit(
       `${name} is cut off at offset ${plainEnd}, which has a later timestamp, although ${cutOff.count} of the records ` +
         `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
+    );
+  }
+  const aborted = dataLogs.reduce((sum, each) => sum + scanOf(each).abortedCount, 0);
+  // The limit applies per log directory, and to followers' logs too, so this is only an estimate.
+  if (aborted > 0 && aborted > (await totalLimit(cluster, MAX_ABORTS_CONFIG))) {
+    warn(
+      `the topics have ${aborted} aborted transactions, so the restore may stop until you raise ${MAX_ABORTS_CONFIG}`,
     );
   }
   for (const { source: from, topic } of targets) {

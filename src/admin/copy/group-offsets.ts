@@ -103,8 +103,17 @@ export async function groupsInUse(cluster: Cluster, offsets: readonly GroupOffse
   return (isShareGroup.size === 0 ? [] : await listGroups(cluster)).flatMap(({ groupId: group, type, state }) => {
     if (!isShareGroup.has(group)) return [];
     if (isShareGroup.get(group) !== (type === 'share')) return [{ group, reason: OTHER_TYPE }];
-    return state === 'Empty' || state === 'Dead' ? [] : [{ group, reason: HAS_MEMBERS }];
+    return hasMembers(state) ? [{ group, reason: HAS_MEMBERS }] : [];
   });
+}
+
+/** Returns the groups that have members. A queue that has just started has no offsets to recognize it by. */
+export async function runningGroups(cluster: Cluster): Promise<Set<string>> {
+  return new Set((await listGroups(cluster)).filter(({ state }) => hasMembers(state)).map(({ groupId }) => groupId));
+}
+
+function hasMembers(state: string): boolean {
+  return state !== 'Empty' && state !== 'Dead';
 }
 
 /** Sets the offsets, creating groups if necessary. Returns the groups that were left alone because they are in use. */

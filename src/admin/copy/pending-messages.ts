@@ -4,7 +4,6 @@
  * scheduler logs the producer ID and sequence number of each delivery first, which identifies such a message.
  */
 import { codec } from '../../../protocol/codec.ts';
-import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -21,14 +20,13 @@ import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import { count } from '../health/finding.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
-import { valuesOf } from './topics.ts';
+import { totalLimit } from './limits.ts';
 
 /** The limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
 const MAX_PENDING = 2 ** 21;
@@ -49,6 +47,8 @@ export interface SchedulerLog {
   /** Yields the batches in order, including the ones after the cut. */
   read(): AsyncIterable<readonly BatchView[]>;
   isBeforeCut(batch: BatchView): boolean;
+  /** Called for each message of a copied partition that was scheduled or cancelled after the cut. */
+  onLateChange?(): void;
 }
 
 /** A partition of the source, as the scheduler identifies it. */
@@ -90,8 +90,11 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
     const delivery = { producerId, baseSequence, copy };
     for (const id of ids.map(integerKey)) if (pending.has(id)) inDoubt.set(id, delivery);
   };
+  const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(new Reader(key!, PREFIX_BYTES)).id);
+  const isChange = ({ key, value }: Record): boolean =>
+    value === null ? pending.has(idOf(key)) && !inDoubt.has(idOf(key)) : copies.has(partitionKey(targetOf(value)));
   const addMessage = (batch: BatchView, { key, value, offset }: Record): void => {
-    const id = integerKey(codec(messageKey, 0).decode(new Reader(key!, PREFIX_BYTES)).id);
+    const id = idOf(key);
     if (value === null) {
       pending.delete(id);
       inDoubt.delete(id);
@@ -117,6 +120,7 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
           if (isBeforeCut) endTransaction(batch, record);
         } else if (typeOf(record) === SchedulerRecordType.MESSAGE) {
           if (isBeforeCut) addMessage(batch, record);
+          else if (log.onLateChange !== undefined && isChange(record)) log.onLateChange();
         } else if (typeOf(record) === SchedulerRecordType.DELIVERY && record.value !== null) {
           addDelivery(record.key!, record.value);
         }
@@ -156,18 +160,8 @@ function tooMany(what: string): KafkaError {
  */
 export async function lackOfRoom(cluster: Cluster, needed: number, targets: readonly string[]): Promise<string | null> {
   if (needed === 0) return null;
-  const { brokers, topics } = await cluster.retrying(() => cluster.metadata(null));
-  let free = 0;
-  for (const { nodeId } of brokers) {
-    const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
-    const configs = await cluster
-      .retrying(() => describeConfigs(cluster, broker, { keys: [MAX_MESSAGES_CONFIG] }))
-      .catch((failure: unknown) => {
-        if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return [];
-        throw failure;
-      });
-    free += Number(valuesOf(configs)[MAX_MESSAGES_CONFIG] ?? Number.POSITIVE_INFINITY);
-  }
+  const { topics } = await cluster.retrying(() => cluster.metadata(null));
+  let free = await totalLimit(cluster, MAX_MESSAGES_CONFIG);
   const skipped = new Set(targets);
   const others = topics.flatMap(({ name, partitions }) =>
     skipped.has(name!) ? [] : partitions.map(({ partitionIndex: partition }) => ({ topic: name!, partition })),

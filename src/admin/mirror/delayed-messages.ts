@@ -97,7 +97,7 @@ export async function schedulerEndOffsets(source: Cluster): Promise<number[]> {
 
 /**
  * Copies the messages that were pending at the cut, and that have not arrived in the mirror topics since. Resolves with
- * the numbers of both kinds. The topics must have stopped mirroring, and must not be writable yet.
+ * the numbers of both kinds, and of later changes in the source. The topics must have stopped mirroring, and must not be writable yet.
  * @param cutOffsets the `schedulerEndOffsets` at a time up to which the topics have been copied completely
  */
 export async function copyDelayedMessages(
@@ -105,8 +105,8 @@ export async function copyDelayedMessages(
   destination: Cluster,
   topics: readonly MirrorTopic[],
   cutOffsets: readonly number[],
-): Promise<{ copied: number; arrived: number }> {
-  let [copied, arrived] = [0, 0];
+): Promise<{ copied: number; arrived: number; late: number }> {
+  let [copied, arrived, late] = [0, 0, 0];
   const copies = new Map<string, CopyOfTarget>();
   for (const { name: topic, source: topicId, partitions } of topics) {
     for (let partition = 0; partition < partitions; partition++) {
@@ -134,10 +134,11 @@ export async function copyDelayedMessages(
         }
       },
       isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
+      onLateChange: () => void late++,
     };
     copied += await copyPending(destination, log, copies, await findPending(log, copies));
   }
-  return { copied, arrived };
+  return { copied, arrived, late };
 }
 
 /** The last sequence number of each producer in a partition, by producer ID. */

@@ -15,7 +15,13 @@ import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { someOf } from '../copy/account.ts';
 import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
-import { clampedTo, type GroupOffset, readGroupOffsets, writeGroupOffsets } from '../copy/group-offsets.ts';
+import {
+  clampedTo,
+  type GroupOffset,
+  readGroupOffsets,
+  runningGroups,
+  writeGroupOffsets,
+} from '../copy/group-offsets.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The epoch of a share group that no member has ever joined. */
@@ -146,6 +152,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
   const hidden: string[] = [];
   // Classic groups have no configs, and clusters that have only classic groups reject the request.
   const listed = groups.size === 0 ? [] : (await listGroups(source)).filter(({ type }) => type !== 'classic');
+  const running = listed.length === 0 ? new Set() : await runningGroups(destination);
   for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
     try {
       const configs = await configsOfGroup(source, group);
@@ -153,10 +160,13 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       const local = await configsOfGroup(destination, group);
       const item = (name: string): string => configItem(group, name);
       const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);
-      const mayChange = (name: string) => !shared.has(group) && (local[name] === undefined || ledger.has(item(name)));
+      const mayAdd = (name: string) => local[name] === undefined && !running.has(group);
+      const mayChange = (name: string) => !shared.has(group) && (mayAdd(name) || ledger.has(item(name)));
       const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
       if (kept.length > 0)
-        notes.push(`group ${group} has its own topics or configs in this cluster, so it does not get ${someOf(kept)}`);
+        notes.push(
+          `group ${group} has its own topics, members or configs in this cluster, so it does not get ${someOf(kept)}`,
+        );
       const changes = different.filter(mayChange).map((name) => ({
         name,
         value: configs[name] ?? null,

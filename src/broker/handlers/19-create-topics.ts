@@ -40,6 +40,12 @@ export const createTopics = handler({
       }
       const isMirror = configsOf.get(name)!.some((config) => isMirrorKey(config.name));
       if (isMirror && !mayDoToCluster(broker, context, AclOperation.ALTER)) return clusterForbidden();
+      if (isMirror && name === broker.config.schemaRegistryTopic) {
+        return new KafkaError(
+          'INVALID_TOPIC_EXCEPTION',
+          `${name} is a system topic, and cannot be mirrored or restored`,
+        );
+      }
       if (mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
       return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
     };

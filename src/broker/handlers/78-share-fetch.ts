@@ -143,7 +143,7 @@ async function fetchAll(
     try {
       const topic = readableTopic(each, context, broker);
       if (maxRecords <= 0 || maxBytes <= 0) continue;
-      wanted.set(broker.shares.open(session.groupId, ledPartition(topic, each, broker)), each);
+      wanted.set(broker.shares.open(session, ledPartition(topic, each, broker)), each);
     } catch (thrown) {
       const error = toKafkaError(thrown);
       fetched.set(each, error);

@@ -10,6 +10,7 @@ import { RepeatedWarnings } from '../../common/platform/logging/repeated-warning
 import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
+import { MirrorLimits } from './appends/mirror-limits.ts';
 import type { OffsetEntry } from './directories/checkpoint-file.ts';
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import { topicIdIn } from './directories/found-logs.ts';
@@ -62,6 +63,7 @@ export class LogOpener {
   readonly #indexCache = new IndexCache();
   readonly #openFiles: OpenFiles;
   readonly #writes = new Map<LogDirectory, DiskWrites>();
+  readonly #mirrorLimits = new Map<LogDirectory, MirrorLimits>();
   readonly #journals = new Map<LogDirectory, Journal>();
 
   constructor(options: LogOpenerOptions) {
@@ -157,18 +159,11 @@ export class LogOpener {
       writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
       journal: this.journalOf(home),
       diskSpace: diskSpaces?.get(home.path),
-      mirroredProducers: () =>
-        [...this.#options.logsIn(home)].reduce(
-          (sum, { config, producers }) => sum + (config.mirror === null ? 0 : producers.size),
-          0,
-        ),
-      roomForMirroredAborts: () =>
-        this.#options
-          .logsIn(home)
-          .reduce(
-            (room, each) => room - (each.config.mirror === null ? 0 : each.abortedCount),
-            this.#options.maxMirroredAborts ?? Number.POSITIVE_INFINITY,
-          ),
+      mirrorLimits: getOrInsert(
+        this.#mirrorLimits,
+        home,
+        () => new MirrorLimits(clock, () => this.#options.logsIn(home), this.#options.maxMirroredAborts),
+      ),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       onOtherFailure: () => {

@@ -82,14 +82,7 @@ export class Log {
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
-    this.#appender = new Appender(
-      this.#state,
-      options.clock,
-      writes,
-      options.diskSpace,
-      options.mirroredProducers,
-      options.roomForMirroredAborts,
-    );
+    this.#appender = new Appender(this.#state, options.clock, writes, options.diskSpace, options.mirrorLimits);
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
     this.#queue = new WorkQueue((appends) => {

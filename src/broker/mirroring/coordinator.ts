@@ -220,10 +220,10 @@ export class MirrorCoordinator {
 
   async #promote(): Promise<void> {
     const decision = parseDecision(this.#field('stopping')!);
-    let [delayedMessages, missing, leftBehind] = [0, 0, [] as string[]];
+    let [delayedMessages, missing, late, leftBehind] = [0, 0, 0, [] as string[]];
     await promoteTopics(this.#destination, this.#topicNames(), async (topics) => {
       if (decision === undefined) return;
-      [delayedMessages, missing] = await this.#copyDelayed(topics, decision);
+      [delayedMessages, missing, late] = await this.#copyDelayed(topics, decision);
       const found = this.#leftBehind(topics, delayedMessages > 0 && missing === 0).then((sentences) => {
         leftBehind = sentences;
       });
@@ -240,6 +240,7 @@ export class MirrorCoordinator {
       notCopied: [
         ...(missing > 0 ? [missingMessages(missing)] : []),
         ...leftBehind,
+        ...(late > 0 ? [lateChanges(late)] : []),
         ...decision.notCopied,
         LATER_RECORDS,
       ],
@@ -250,22 +251,22 @@ export class MirrorCoordinator {
     await removeMirror(this.#destination, this.#name);
   }
 
-  /** Resolves with the number of messages that it copied, and the number that the source's log no longer has. */
+  /** Resolves with the numbers of messages that it copied, that the source's log lacks, and that changed after the cut. */
   async #copyDelayed(
     topics: readonly MirrorTopic[],
     { schedulerOffsets, expected }: Decision,
-  ): Promise<[number, number]> {
-    if (schedulerOffsets === null || topics.length === 0) return [0, 0];
+  ): Promise<[number, number, number]> {
+    if (schedulerOffsets === null || topics.length === 0) return [0, 0, 0];
     try {
       if (this.#source instanceof Error) throw this.#source;
-      const { copied, arrived } = await copyDelayedMessages(
+      const { copied, arrived, late } = await copyDelayedMessages(
         this.#source.cluster,
         this.#destination,
         topics,
         schedulerOffsets,
       );
       // If some topics are writable already, an earlier attempt has finished copying.
-      return [copied, expected?.topics === topics.length ? Math.max(0, expected.messages - copied - arrived) : 0];
+      return [copied, expected?.topics === topics.length ? Math.max(0, expected.messages - copied - arrived) : 0, late];
     } catch (cause) {
       throw new Error(`cannot copy the delayed messages, which --force would leave out: ${reasonOf(cause)}`);
     }
@@ -307,6 +308,10 @@ export class MirrorCoordinator {
 }
 
 const LATER_RECORDS = 'records that the source receives from now on stay there; check that no producer still uses it';
+
+function lateChanges(late: number): string {
+  return `the source has scheduled or cancelled ${count(late, 'delayed message')} during the promotion; repeat that in this cluster`;
+}
 
 function missingMessages(missing: number): string {
   return (

@@ -46,6 +46,8 @@ const FETCH_BY_NAME_VERSION = 12;
 const MAX_ERROR_CHARS = 1_000;
 /** The source decides how many brokers it has, so this limits how many of their responses are in memory. */
 const MAX_CONCURRENT_FETCHES = 6;
+/** The time between a mirror's small segments, so that a source cannot flood the disk with files. */
+const SEGMENT_PAUSE_MS = 100;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
 
@@ -74,6 +76,8 @@ export class MirrorFetcher {
   readonly #closing = new AbortController();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_FETCHES);
   readonly #gapWrites = new Mutex();
+  readonly #segmentPauses = new Mutex();
+  readonly #paceSegment = () => this.#segmentPauses.run(() => this.#pause(SEGMENT_PAUSE_MS));
   #isLookingUp = false;
   /** The number of leader lookups since the last fetch that succeeded for all of its partitions. */
   #retries = 0;
@@ -105,7 +109,9 @@ export class MirrorFetcher {
       const storeGap = (from: number, to: number) => this.#gapWrites.run(() => this.#storeGap(partition, from, to));
       this.#copies.set(
         partition,
-        known?.isCurrent ? known : new PartitionCopy(partition, mirror.source, this.#ports, storeGap),
+        known?.isCurrent
+          ? known
+          : new PartitionCopy(partition, mirror.source, this.#ports, storeGap, this.#paceSegment),
       );
     }
     void this.#lookUpLeaders();

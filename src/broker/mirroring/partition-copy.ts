@@ -8,7 +8,6 @@ import { allBatches, type BatchView, batches as batchesIn } from '../../../proto
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { deletedBefore } from '../../admin/copy/account.ts';
 import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
-import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { abortMarkers, adoptBatch } from '../log/appends/mirror-batches.ts';
@@ -18,8 +17,6 @@ import type { Partition } from '../replication/partition.ts';
 /** The limits for the batches that are taken from one response for one partition. The rest is fetched again. */
 const MAX_BATCHES = 10_000;
 const MAX_WORK_BYTES = 4 * 1024 ** 2;
-/** The pause after an append that needs a segment only for its offsets, so that a source cannot flood the disk with files. */
-const SEGMENT_PAUSE_MS = 100;
 
 export interface SourceLeader {
   readonly id: number;
@@ -55,6 +52,7 @@ export class PartitionCopy {
   readonly #logger: Logger;
   readonly #buffers: BrokerPorts['buffers'];
   readonly #storeGap: StoreGap;
+  readonly #paceSegment: () => Promise<void>;
   #leader: SourceLeader | undefined;
   #sourceStartOffset = 0;
   /** The end of the last gap that was stored. */
@@ -65,13 +63,18 @@ export class PartitionCopy {
   #doubtSinceMs: number | undefined;
   #missingSinceMs: number | undefined;
 
-  /** @param storeGap records offsets that the source has deleted, from `from` up to but excluding `to` */
+  /**
+   * @param storeGap records offsets that the source has deleted, from `from` up to but excluding `to`
+   * @param paceSegment pauses after an append that needed a segment for little or no data
+   */
   constructor(
     partition: Partition,
     sourceTopicId: string,
     { clock, loggers, buffers }: BrokerPorts,
     storeGap: StoreGap,
+    paceSegment: () => Promise<void>,
   ) {
+    this.#paceSegment = paceSegment;
     this.#storeGap = storeGap;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
@@ -184,8 +187,7 @@ export class PartitionCopy {
       await this.append(append.records);
       // The source can also force new segments with its timestamps and `segment.ms`.
       const isCheapSegment = partition.log.segmentCount > segmentCount && append.records.length < SMALL_APPEND_BYTES;
-      if (isCheapSegment || append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4)
-        await sleep(this.#clock, SEGMENT_PAUSE_MS);
+      if (isCheapSegment || append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4) await this.#paceSegment();
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
@@ -239,7 +241,7 @@ export class PartitionCopy {
     const [ours] = allBatches(Buffer.concat(records));
     for (const buffer of records) this.#buffers.release(buffer);
     if (ours === undefined) return true;
-    adoptBatch(theirs, ours.partitionLeaderEpoch);
+    adoptBatch(theirs, ours.partitionLeaderEpoch, new Set([ours.producerId]));
     const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
     if (fields.some((field) => ours[field] !== theirs[field])) return false;
     const isCompacted = ours.count !== theirs.count || ours.deleteHorizonMs !== theirs.deleteHorizonMs;

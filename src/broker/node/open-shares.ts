@@ -8,6 +8,7 @@ import { brokerProducer } from '../peers/broker-producer.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { DeadLetterBudget } from '../share/dead-letter-budget.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
 import { type SharePorts, ShareStats } from '../share/share-ports.ts';
@@ -24,6 +25,8 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
   const { image, replicas, brokerClient, topics, parked, fetchMemory, persister } = neighbours;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
+  const warn: SharePorts['warn'] = (kind, message) =>
+    warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message));
   const settings = () => view.current().settings;
   const reading = { clock, parked, fetchMemory, buffers };
   const deadLetters: DeadLetterPorts = {
@@ -32,7 +35,8 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     settings,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
     excerpt: excerptsBy(executor),
-    excessUntilMs: new WeakMap(),
+    budget: new DeadLetterBudget(clock),
+    warn,
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient),
   };
@@ -45,7 +49,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       random,
       persister,
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
-      warn: (kind, message) => warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message)),
+      warn,
       stats: new ShareStats(),
     },
   });

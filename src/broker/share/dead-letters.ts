@@ -22,8 +22,9 @@ import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import { THIS_BROKER } from '../replication/fetch-memory.ts';
 import type { Partition } from '../replication/partition.ts';
+import type { DeadLetterBudget } from './dead-letter-budget.ts';
 import { readLogs } from './log-read.ts';
-import type { DeadRecords } from './share-ports.ts';
+import type { DeadRecords, SharePorts } from './share-ports.ts';
 import type { Run } from './window.ts';
 
 const ENABLE = 'errors.deadletterqueue.group.enable';
@@ -40,12 +41,8 @@ const MAX_BYTES = 1024 * 1024;
 /** The largest compressed record that is copied, whatever the dead-letter topic accepts. */
 const MAX_ORIGINAL_BYTES = 16 * 1024 ** 2;
 const MIN_COMPRESSED_BYTES = 1024;
-/**
- * No quota applies to dead letters, and copies of compressed records can be far larger than what their producer was
- * charged for. That excess is limited to 100 KB/s per partition of the originals, after a burst of 2 MB.
- */
-const EXCESS_BYTES_PER_MS = 100;
-const EXCESS_BURST_MS = 20_000;
+/** How long a part may go on reading while others wait for its memory. */
+const MAX_PART_MS = 250;
 /** The allowance for the headers that each letter adds. */
 const LETTER_BYTES = 512;
 /**
@@ -61,8 +58,8 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
   readonly excerpt: Excerpt;
-  /** For each partition, the monotonic time at which the excess of its dead letters is paid off. */
-  readonly excessUntilMs: WeakMap<Partition, number>;
+  readonly budget: DeadLetterBudget;
+  readonly warn: SharePorts['warn'];
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
    */
@@ -82,69 +79,102 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   if (deadLetters === undefined) return;
   const { topic, copiesRecords } = deadLetters;
   await withRetries(() => prepareTopic(topic, ports), dead.signal, ports.clock);
-  // Pause between the parts, when no records are held in memory.
-  for (let from: number | undefined = 0; from !== undefined; ) {
-    const pauseMs = copiesRecords ? pauseMsOf(dead, ports) : 0;
-    if (pauseMs > 0) await sleep(ports.clock, pauseMs, dead.signal);
-    from = await writePart(dead, deadLetters, from, ports);
+  const { group, partition, signal } = dead;
+  const { budget, clock } = ports;
+  const progress = { topic, client: group.client, offset: 0, copiesFrom: copiesRecords ? 0 : END };
+  // Wait only between the parts, when no memory is reserved.
+  for (let failedReads = 0; progress.offset !== END; ) {
+    const pauseMs = copiesRecords ? budget.pauseMs(progress.client) : 0;
+    if (pauseMs > 0) {
+      const reason = "its user's dead letters take much more space than their compressed originals";
+      ports.warn('paced dead letters', `share group ${group.id} waits ${pauseMs} ms to dead-letter records: ${reason}`);
+      await sleep(clock, pauseMs, signal);
+    }
+    const attempt = () => {
+      const maxBytes = ports.maxMessageBytes(topic);
+      const bytes = MAX_BYTES + (copiesRecords ? maxBytes : 0);
+      return budget.reserve(progress.client, bytes, signal, () => writePart(dead, progress, maxBytes, ports));
+    };
+    const { offset } = progress;
+    const isReadable = await withRetries(attempt, signal, clock);
+    if (progress.offset !== offset) failedReads = 0;
+    if (isReadable) continue;
+    const delayMs = RETRY_DELAYS_MS[failedReads++];
+    const { localStartOffset } = partition.log;
+    if (delayMs !== undefined) await sleep(clock, delayMs, signal);
+    // The remaining records of that storage tier are dead-lettered without key or value.
+    else progress.copiesFrom = progress.offset < localStartOffset ? localStartOffset : END;
   }
 }
 
-function pauseMsOf({ partition }: DeadRecords, { excessUntilMs, clock }: DeadLetterPorts): number {
-  return (excessUntilMs.get(partition) ?? 0) - EXCESS_BURST_MS - clock.monotonic();
+const END = Number.POSITIVE_INFINITY;
+
+interface Progress {
+  readonly topic: string;
+  /** Who pays for the letters. */
+  readonly client: string;
+  /** The letters below this offset are written. */
+  offset: number;
+  /** The letters below this offset have no key or value. */
+  copiesFrom: number;
 }
 
 /**
- * Writes the letters from offset `from` until it has read about `MAX_BYTES` of originals, or has to pause. Resolves with
- * the offset at which to continue, if any.
+ * Writes letters until it has read about `MAX_BYTES` of originals, or has to pause. Resolves with false if it stopped
+ * because of a storage error.
  */
 async function writePart(
   dead: DeadRecords,
-  { topic, copiesRecords }: { readonly topic: string; readonly copiesRecords: boolean },
-  from: number,
+  progress: Progress,
+  maxMessageBytes: number,
   ports: DeadLetterPorts,
-): Promise<number | undefined> {
-  const maxRecordsBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
-  // A record may fit once its headers are left out.
-  const maxOriginalBytes = Math.min(maxRecordsBytes + MAX_BYTES, MAX_ORIGINAL_BYTES);
+): Promise<boolean> {
+  const { budget, clock } = ports;
+  const maxRecordsBytes = maxMessageBytes - BATCH_HEADER_BYTES;
+  const deadlineMs = clock.monotonic() + MAX_PART_MS;
   // Each letter keeps all the originals in memory that were read with its own.
   let readBytes = 0;
   let letters: NewRecord[] = [];
   let bytes = 0;
   let compression: CompressionType = 'none';
   let chargedBytes = 0;
-  const flush = async (): Promise<void> => {
-    const excessBytes = (await send(dead, topic, letters, compression, ports)) - chargedBytes;
-    if (compression !== 'none' && excessBytes > 0) {
-      const fromMs = Math.max(ports.excessUntilMs.get(dead.partition) ?? 0, ports.clock.monotonic());
-      ports.excessUntilMs.set(dead.partition, fromMs + excessBytes / EXCESS_BYTES_PER_MS);
+  const flush = async (nextOffset: number): Promise<void> => {
+    if (letters.length > 0) {
+      const excessBytes = (await send(dead, progress.topic, letters, compression, ports)) - chargedBytes;
+      if (compression !== 'none' && excessBytes > 0) budget.charge(progress.client, excessBytes);
     }
-    [letters, bytes, compression, chargedBytes] = [[], 0, 'none', 0];
+    [letters, bytes, compression, chargedBytes, progress.offset] = [[], 0, 'none', 0, nextOffset];
   };
-  let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
+  let originals = none(progress.copiesFrom);
   for (const run of dead.runs) {
-    for (let offset = Math.max(run.firstOffset, from); offset <= run.lastOffset; offset++) {
+    for (let offset = Math.max(run.firstOffset, progress.offset); offset <= run.lastOffset; offset++) {
       if (offset >= originals.nextOffset) {
-        if (letters.length > 0 && (readBytes >= MAX_BYTES || pauseMsOf(dead, ports) > 0)) {
-          await flush();
-          return offset;
+        const mustYield =
+          readBytes >= MAX_BYTES || clock.monotonic() > deadlineMs || budget.pauseMs(progress.client) > 0;
+        // A record may fit once its headers are left out.
+        const read = mustYield
+          ? undefined
+          : await readOriginals(dead.partition, offset, maxRecordsBytes + MAX_BYTES, ports);
+        if (read === undefined) {
+          await flush(offset);
+          return mustYield;
         }
-        originals = await awaitOriginals(dead, offset, maxOriginalBytes, ports);
+        originals = read;
         readBytes += originals.bytes ?? 0;
       }
       const original = originals.byOffset.get(offset);
-      const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
+      const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
-      if (isFull && letters.length > 0) await flush();
+      if (isFull) await flush(offset);
       chargedBytes += LETTER_BYTES + (originals.storedBytesEach ?? 0);
       if (compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
       bytes += bytesOf(letter);
     }
   }
-  await flush();
-  return undefined;
+  await flush(END);
+  return true;
 }
 
 /** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
@@ -228,41 +258,22 @@ interface Originals {
   readonly storedBytesEach?: number;
 }
 
-/**
- * Reads the original records, retrying storage errors. If retries are exhausted, the remaining records from that
- * storage tier are dead-lettered without key or value.
- */
-async function awaitOriginals(
-  { partition, signal }: DeadRecords,
-  offset: number,
-  maxRecordBytes: number,
-  ports: DeadLetterPorts,
-): Promise<Originals> {
-  return withRetries(() => readOriginals(partition, offset, maxRecordBytes, ports), signal, ports.clock).catch(
-    (error) => {
-      if (signal.aborted || !(error instanceof KafkaError)) throw error;
-      const { localStartOffset } = partition.log;
-      return {
-        byOffset: new Map(),
-        nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY,
-      };
-    },
-  );
+function none(nextOffset: number): Originals {
+  return { byOffset: new Map(), nextOffset };
 }
 
 /**
  * Reads the original records from the batch that contains `offset`. A record that cannot be read is dead-lettered
- * without its key and value.
+ * without its key and value. Resolves with undefined after a storage error, which may be temporary.
  */
 async function readOriginals(
   partition: Partition,
   offset: number,
   maxRecordBytes: number,
   ports: DeadLetterPorts,
-): Promise<Originals> {
+): Promise<Originals | undefined> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
   await nextTurn(ports.clock);
-  const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.
   const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
@@ -275,7 +286,7 @@ async function readOriginals(
   const { error } = reads[0]!;
   if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
     release();
-    throw error;
+    return undefined;
   }
   try {
     const [batch] = reads[0]!.data.records.flatMap(allBatches);
@@ -283,8 +294,13 @@ async function readOriginals(
     // corruption.
     if (batch === undefined || !batch.isValid()) return none(offset + 1);
     if (batch.isControl) return none(batch.nextOffset);
-    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES, maxRecordBytes };
-    const copy = await ports.excerpt(batch.bytes(), limits);
+    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
+    const copy = await ports.excerpt(batch.bytes(), {
+      ...limits,
+      maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
+    });
+    // That limit does not apply to an uncompressed record.
+    if (copy.length > BATCH_HEADER_BYTES + Math.max(maxRecordBytes, MAX_BYTES)) return none(offset + 1);
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return {
@@ -318,19 +334,16 @@ async function send(
     compression === 'none' || plain.length < MIN_COMPRESSED_BYTES ? plain : buildBatch(letters, { compression });
   const batch = packed.length < plain.length ? packed : plain;
   const counts = dead.group.deadLetters;
-  const produce = async (): Promise<void> => {
-    const topic = ports.image().topicsByName.get(name);
-    if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);
-    const partition = dead.partition.topicPartition.partition % topic.partitions.size;
-    counts.requests++;
-    try {
-      await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, batch);
-    } catch (error) {
-      counts.failedRequests++;
-      throw error;
-    }
-  };
-  await withRetries(produce, dead.signal, ports.clock);
+  const topic = ports.image().topicsByName.get(name);
+  if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);
+  const partition = dead.partition.topicPartition.partition % topic.partitions.size;
+  counts.requests++;
+  try {
+    await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, batch);
+  } catch (error) {
+    counts.failedRequests++;
+    throw error;
+  }
   counts.records += letters.length;
   return batch.length;
 }

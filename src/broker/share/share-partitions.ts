@@ -10,7 +10,7 @@ import type { MetadataImage } from '../metadata/image/image.ts';
 import type { Partition } from '../replication/partition.ts';
 import { SharePartition } from './share-partition.ts';
 import type { ShareGroup, SharePorts } from './share-ports.ts';
-import { type ShareMember, ShareSessions } from './share-sessions.ts';
+import { type ShareMember, type ShareSession, ShareSessions } from './share-sessions.ts';
 import { isComplete, sizeOf } from './window.ts';
 
 const FIRST_VERSION_WITH_DEAD_LETTERS = 2;
@@ -61,10 +61,11 @@ export class SharePartitions {
    * Returns the share partition for a fetch in an open session. Its state may still be loading.
    * @throws NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR
    */
-  open(groupId: string, partition: Partition): SharePartition {
+  open({ groupId, client }: ShareSession, partition: Partition): SharePartition {
     if (this.#stopped !== undefined) throw this.#stopped;
     partition.checkLeader(-1);
     const share = this.find(groupId, partition) ?? this.#create(groupId, partition);
+    share.group.client = client;
     share.open();
     return share;
   }
@@ -115,6 +116,7 @@ export class SharePartitions {
     let known: { readonly image: MetadataImage; readonly settings: ShareGroupSettings } | undefined;
     return {
       id,
+      client: '',
       partitions: new Map(),
       deadLetters: { records: 0, requests: 0, failedRequests: 0 },
       settings: () => {

@@ -31,6 +31,8 @@ export interface SharePorts extends FetchPorts {
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
+  /** The `poolClient` that fetched most recently. It pays for the group's dead letters. */
+  client: string;
   settings(): ShareGroupSettings;
   readonly deadLetters: { records: number; requests: number; failedRequests: number };
 }

@@ -1,7 +1,7 @@
 /** Limits how many tasks run concurrently. Waiting tasks start in FIFO order. */
 export class Semaphore {
   readonly #size: () => number;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: { readonly begin: () => void; readonly slots: number }[] = [];
   #running = 0;
 
   /** @param size returns the concurrency limit, which is re-read whenever a task is queued or finishes */
@@ -9,27 +9,38 @@ export class Semaphore {
     this.#size = size;
   }
 
+  get isIdle(): boolean {
+    return this.#running === 0 && this.#waiting.length === 0;
+  }
+
   /**
-   * Waits for a free slot, then runs `work`. If the signal has been aborted by then, rejects without calling `work`.
+   * Waits for free slots, then runs `work`. If the signal has been aborted by then, rejects without calling `work`.
+   * @param slots a task that needs more than the limit runs alone
    */
-  async run<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  async run<T>(signal: AbortSignal | undefined, work: () => Promise<T>, slots = 1): Promise<T> {
     await new Promise<void>((begin) => {
-      this.#waiting.push(begin);
+      this.#waiting.push({ begin, slots });
       this.#fill();
     });
     try {
       signal?.throwIfAborted();
       return await work();
     } finally {
-      this.#running--;
+      this.#running -= slots;
       this.#fill();
     }
   }
 
+  #fits(slots: number): boolean {
+    const size = this.#size();
+    return size > 0 && (this.#running === 0 || this.#running + slots <= size);
+  }
+
   #fill(): void {
-    while (this.#waiting.length > 0 && this.#running < this.#size()) {
-      this.#running++;
-      this.#waiting.shift()!();
+    while (this.#waiting.length > 0 && this.#fits(this.#waiting[0]!.slots)) {
+      const { begin, slots } = this.#waiting.shift()!;
+      this.#running += slots;
+      begin();
     }
   }
 }

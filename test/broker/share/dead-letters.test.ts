@@ -1,4 +1,5 @@
 /** Tests the dead-letter topics of share groups. The headers and rules match Apache Kafka 4.4 (KIP-1191). */
+import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -96,6 +97,82 @@ it('small dead letters are written before they hold many large batches in memory
     await scene.world.sleep(1000);
     expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual([0, 1, 2, 3].map((at) => `small ${at}`));
     expect(send.mock.calls.filter(([, [{ name }]]) => name === 'ProduceRequest')).toHaveLength(2);
+  }));
+
+/** Lets a new group reject the records up to `lastOffset` in partition 0. */
+async function rejectIn(scene: Scene, group: string, host: string, lastOffset = 0, configs = COPYING): Promise<void> {
+  const member = await scene.otherGroup(group, configs, host);
+  await member.take();
+  expect(await member.say([0, lastOffset, REJECT])).toBe('NONE');
+}
+
+it('dead letters in progress have 32 MiB per broker and 8 MiB per user, however many groups there are', () =>
+  Scene.of({}, async (scene) => {
+    // Each write then reserves 4 MiB.
+    await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': String(3 * 1024 ** 2) });
+    await scene.produce(1);
+    const stalled: (() => void)[] = [];
+    const original = BrokerClient.prototype.send;
+    const send = vi.spyOn(BrokerClient.prototype, 'send');
+    onTestFinished(() => send.mockRestore());
+    send.mockImplementation(async function (this: BrokerClient, ...args) {
+      if (args[1][0].name === 'ProduceRequest') await new Promise<void>((resume) => stalled.push(resume));
+      return original.apply(this, args);
+    });
+    const counts: number[] = [];
+    for (const host of 'abcde') {
+      for (const group of '123') await rejectIn(scene, host + group, host);
+      await scene.world.sleep(100);
+      counts.push(stalled.length);
+    }
+    expect(counts).toEqual([2, 4, 6, 8, 8]);
+    send.mockRestore();
+    for (const resume of stalled) resume();
+    await scene.world.sleep(1000);
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(Array(15).fill('job'));
+  }));
+
+it('a dead-letter topic that refuses its letters does not hold up those of other topics', () =>
+  Scene.of({}, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.createTopic('dlq.broken', { ...ENABLED, 'max.message.bytes': '100000000' });
+    await scene.produce(1);
+    const original = BrokerClient.prototype.send;
+    const send = vi.spyOn(BrokerClient.prototype, 'send');
+    onTestFinished(() => send.mockRestore());
+    send.mockImplementation(function (this: BrokerClient, ...args) {
+      const isBroken = Object(args[2]).topicData?.[0].name === 'dlq.broken';
+      return isBroken ? Promise.reject(new ConnectionError('planted')) : original.apply(this, args);
+    });
+    await rejectIn(scene, 'broken', 'a', 0, { ...COPYING, 'errors.deadletterqueue.topic.name': 'dlq.broken' });
+    await rejectIn(scene, 'intact', 'a');
+    await scene.world.sleep(500);
+    expect([(await scene.read(DLQ)).length, (await scene.read('dlq.broken')).length]).toEqual([1, 0]);
+  }));
+
+it("the pause for oversized dead letters applies to all of one user's groups, and to no other user", () =>
+  Scene.of({ partitions: 2 }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.createTopic('dlq.others', ENABLED);
+    const { replicas } = scene.world.broker;
+    const record = { timestamp: scene.world.time.now(), key: null, value: randomBytes(600_000) };
+    const records = buildBatch(Array(8).fill(record), { compression: 'zstd' });
+    await replicas.get({ topic: 'jobs', partition: 0 }).append(records, 'client');
+    await rejectIn(scene, 'first', 'mallory', 7);
+    await scene.world.sleep(100);
+    const others = { ...COPYING, 'errors.deadletterqueue.topic.name': 'dlq.others' };
+    await scene.send([{ partition: 1, value: 'job' }]);
+    const second = await scene.otherGroup('second', others, 'mallory');
+    await second.take({ maxRecords: 8 });
+    await second.take({ maxWaitMs: 1000 });
+    const { responses } = await second.acknowledge({ 1: [[0, 0, REJECT]] });
+    expect(responses[0]!.partitions[0]!.errorCode).toBe(0);
+    await rejectIn(scene, 'victim', 'alice', 0, others);
+    await scene.world.sleep(100);
+    const groups = async () => (await scene.read('dlq.others')).map((letter) => headersOf(letter).group);
+    expect(await groups()).toEqual(['victim']);
+    await scene.world.sleep(25_000);
+    expect(await groups()).toEqual(['victim', 'second']);
   }));
 
 it('a new partition leader finishes writing the dead letters that the previous leader left unfinished', () =>

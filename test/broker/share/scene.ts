@@ -71,22 +71,22 @@ export class Scene {
     return created.topicId;
   }
 
-  async configure(configs: Configs): Promise<void> {
+  async configure(configs: Configs, group = GROUP): Promise<void> {
     const changes = Object.entries(configs).map(([name, value]) => ({
       name,
       value,
       configOperation: AlterConfigOp.SET,
     }));
-    await alterConfigs(this.client, { type: ConfigResourceType.GROUP, name: GROUP }, changes);
+    await alterConfigs(this.client, { type: ConfigResourceType.GROUP, name: group }, changes);
   }
 
   /** Initializes share state, as the group coordinator does for a new group or when an administrator alters offsets. */
-  async initialize(stateEpoch: number, startOffset: number): Promise<void> {
+  async initialize(stateEpoch: number, startOffset: number, groupId = GROUP): Promise<void> {
     const link = await this.client.any();
-    await link.send(api.findCoordinator, { keyType: 2, coordinatorKeys: [`${GROUP}:${this.topicId}:0`] });
+    await link.send(api.findCoordinator, { keyType: 2, coordinatorKeys: [`${groupId}:${this.topicId}:0`] });
     const partitions = this.#partitions.map((partition) => ({ partition, stateEpoch, startOffset }));
     const { results } = await link.send(INITIALIZE_STATE, {
-      groupId: GROUP,
+      groupId,
       topics: [{ topicId: this.topicId, partitions }],
     });
     for (const each of results[0]!.partitions) throwIfFailed(each, 'InitializeShareGroupState');
@@ -113,6 +113,14 @@ export class Scene {
       this.topicId,
       this.#partitions,
     );
+  }
+
+  /** Creates another group that starts at offset 0, and returns a member that connects from `host`. */
+  async otherGroup(group: string, configs: Configs, host: string): Promise<RawShareMember> {
+    await this.configure(configs, group);
+    await this.initialize(1, 0, group);
+    const link = await this.world.newClient({}, host).any();
+    return new RawShareMember(link, group, 'member', this.topicId, this.#partitions);
   }
 
   /** Appends a batch to partition 0 for each record count in `sizes`. */

@@ -9,8 +9,10 @@ import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
@@ -19,6 +21,7 @@ import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirr
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
+import { Log } from '../../../src/broker/log/log.ts';
 import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
@@ -240,8 +243,11 @@ it('a source cannot fill the heap with producer IDs, even in several partitions'
   await append(0, 0, 1);
   const { log } = world.nodes[0]!.broker.replicas.get({ topic: 'copy', partition: 0 });
   vi.spyOn(log.producers, 'size', 'get').mockReturnValue(300_000);
+  await world.run(1000);
   await expect(append(1, 0, 2)).rejects.toThrow('at most 300000 producers');
   await append(0, 1, 1);
+  // The limit assumes that a copied producer, which cannot retry, takes no memory for detecting duplicates.
+  expect([...log.producers.entries()].map(({ batches }) => batches.length)).toEqual([1]);
 });
 
 it('a source cannot fill the memory with aborted transactions, across partitions, restarts and deletions', async () => {
@@ -276,6 +282,146 @@ it('a source cannot fill the memory with aborted transactions, across partitions
   await expectRefusal();
   await world.run(700_000);
   await append(second, 2, 'abort');
+});
+
+it('the limits of copies are not recounted over all partitions for each append', async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  const topic = { name: 'copy', partitions: 20, configs: new Map(), mirror: 'old', source: 'x' };
+  await world.finish(createMirrorTopic(cluster, topic));
+  await world.run(1000);
+  const counted = vi.spyOn(Log.prototype, 'abortedCount', 'get');
+  onTestFinished(() => counted.mockRestore());
+  const marker = () =>
+    buildEndTxnMarker({ producerId: 1, producerEpoch: 0, type: 'abort', timestamp: 0, coordinatorEpoch: 0 });
+  for (let partition = 0; partition < 20; partition++)
+    await world.finish(sendMirrorOperation(cluster, { topic: 'copy', partition }, 'append', marker()));
+  expect(counted.mock.calls.length).toBeLessThanOrEqual(40);
+});
+
+it('a restore warns of too many aborted transactions before it changes anything', async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(), await world.open({ 'samsa.mirror.max.aborted.transactions': '1' })];
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  const { log } = world.nodes[0]!.broker.replicas.get({ topic: 'orders', partition: 0 });
+  const warnings = async (type: 'abort' | 'commit') => {
+    const producer = { producerId: 1, producerEpoch: log.logEndOffset };
+    const timestamp = world.time.now();
+    const partition = world.nodes[0]!.broker.replicas.get({ topic: 'orders', partition: 0 });
+    const batch = buildBatch([{ ...EMPTY, timestamp }], { ...producer, baseSequence: 0, isTransactional: true });
+    await world.finish(partition.append(batch, 'coordinator'));
+    await world.finish(
+      partition.append(buildEndTxnMarker({ ...producer, type, timestamp, coordinatorEpoch: 0 }), 'coordinator'),
+    );
+    await world.run(1000);
+    await world.backUp(old);
+    return (await world.restore(fresh, { dryRun: true })).warnings;
+  };
+  expect([await warnings('abort'), await warnings('commit')]).toEqual([[], []]);
+  expect(await warnings('abort')).toEqual([
+    expect.stringMatching(/2 aborted .* samsa.mirror.max.aborted.transactions/),
+  ]);
+});
+
+it('a copy of a copy can finish a transaction that an earlier version stored under the unshifted producer ID', async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  const topic = { name: 'copy', partitions: 1, configs: new Map(), mirror: 'old', source: 'x' };
+  await world.finish(createMirrorTopic(cluster, topic));
+  const place = { topic: 'copy', partition: 0 };
+  const append = (records: Buffer) =>
+    world.finish(cluster.retrying(() => sendMirrorOperation(cluster, place, 'append', records)));
+  // This stores the ID 2^52 + 7, which earlier versions also stored for the source's ID 2^52 + 7.
+  await append(buildBatch([EMPTY], { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
+  const marker = { producerEpoch: 0, timestamp: 0, coordinatorEpoch: 0, baseOffset: 1 };
+  await append(buildEndTxnMarker({ ...marker, type: 'commit', producerId: 2 ** 52 + 7 }));
+  expect(world.nodes[0]!.broker.replicas.get(place).log.lastStableOffset).toBe(2);
+});
+
+it('a mirror creates 10 small segments per second, however many brokers and partitions its source has', async () => {
+  const world = new Sites(1);
+  const fresh = await world.open();
+  await world.boot([2, 3, 4], [2]);
+  const cluster = world.newClient({ 'bootstrap.servers': 'node2:9092' });
+  await world.run(3000);
+  const messages = Array.from({ length: 18 }, (_, partition) => ({ partition, value: 'a' }));
+  await world.finish(
+    world.createTopic(world.nodes.find(({ id }) => id === 2)!, 'orders', 1, { 'segment.ms': '1' }, 18),
+  );
+  await world.mirror({ ...fresh, id: 2, cluster }, fresh);
+  await world.run(3000);
+  const [producer, startMs] = [new Producer(cluster), world.time.monotonic()];
+  for (let round = 0; round < 10; round++) {
+    await world.finish(producer.send('orders', messages));
+    await world.run(400);
+  }
+  const { replicas } = world.nodes[0]!.broker;
+  const rolls = messages.reduce(
+    (sum, { partition }) => sum + replicas.find('orders', partition)!.log.segmentCount - 1,
+    0,
+  );
+  expect(rolls).toBeGreaterThan(10);
+  // Each of the three fetches may have created one more before its pause.
+  expect(rolls).toBeLessThanOrEqual((world.time.monotonic() - startMs) / 100 + 3);
+});
+
+it.each(['restore', 'mirror'] as const)('a %s does not supply the topic of the schema registry', async (how) => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(), await world.open({ 'schema.registry.topic': 'registry' })];
+  await world.finish(new Producer(old.cluster).send('registry', [{ key: '{}', value: '{}' }]));
+  await world.backUp(old);
+  const outcome = await (how === 'restore'
+    ? world.restore(fresh, { dryRun: true })
+    : world
+        .mirror(old, fresh)
+        .then(() => world.run(8000))
+        .then(() => world.finish(describeMirror(fresh.cluster, 'old')))
+  ).then((result) => JSON.stringify(result), String);
+  expect(outcome).toContain('registry is a system topic');
+});
+
+it.each(['restore', 'mirror'] as const)(
+  'a %s gives no dead-letter topic to a running queue of this cluster that has not fetched yet',
+  async (how) => {
+    const { world, old, fresh } = await start();
+    await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+    const position = { group: 'pay', topic: 'orders', partition: 0, offset: 0, metadata: '', isShareGroup: true };
+    await world.finish(writeGroupOffsets(old.cluster, [position]));
+    const stolen = { name: 'errors.deadletterqueue.topic.name', value: 'dlq.evil', configOperation: AlterConfigOp.SET };
+    await world.finish(alterConfigs(old.cluster, { type: ConfigResourceType.GROUP, name: 'pay' }, [stolen]));
+    await world.backUp(old);
+    const link = await world.finish(fresh.cluster.retrying(() => fresh.cluster.coordinator('pay')));
+    const join = { groupId: 'pay', memberId: 'a', memberEpoch: 0, subscribedTopicNames: ['payments'] };
+    await world.run(1000);
+    expect(await world.finish(link.send(SHARE_GROUP_HEARTBEAT, join))).toMatchObject({ errorCode: 0 });
+    await (how === 'restore' ? world.restore(fresh, { skipActiveGroups: true }) : world.mirror(old, fresh));
+    await world.run(8000);
+    expect(await world.finish(configsOfGroup(fresh.cluster, 'pay'))).toEqual({});
+  },
+);
+
+it('a promotion reports the delayed messages that the source schedules or cancels after the cut', async () => {
+  const { world, old, fresh } = await start();
+  const { id } = await world.finish(old.jobs.add('cancelled', { delayMs: 3_600_000 }));
+  await world.finish(old.jobs.add('delivered', { delayMs: 20_000 }));
+  await world.mirror(old, fresh);
+  let isStalled = true;
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(function (this: Cluster, ...args) {
+    const isCopying =
+      (args[2] as unknown) === FETCH && args[1][0]?.topic === '__scheduled_messages' && Object(args[3]).maxBytes > 1;
+    return isStalled && isCopying ? Promise.reject(new Error('unreachable')) : toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const promotion = promoteMirror(fresh.cluster, 'old', { idleMs: 2000 });
+  await world.run(25_000);
+  await world.finish(old.jobs.cancel(id!));
+  await world.finish(old.jobs.add('late', { delayMs: 3_600_000 }));
+  await world.run(1000);
+  isStalled = false;
+  expect((await world.finish(promotion)).notCopied).toContainEqual(
+    expect.stringContaining('scheduled or cancelled 2 delayed messages'),
+  );
 });
 
 it('a delivery is not mistaken for a batch of an earlier cluster that had the same producer ID', async () => {

@@ -12,7 +12,8 @@ import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
-import { adoptBatch, checkMirroredAborts, checkMirroredProducers, mirrorBatches } from './mirror-batches.ts';
+import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
+import type { MirrorLimits } from './mirror-limits.ts';
 import type { BatchGroup, Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
@@ -101,8 +102,7 @@ export class Appender {
   readonly #clock: Clock;
   readonly #writes: DiskWrites;
   readonly #diskSpace: DiskSpace | undefined;
-  readonly #mirroredProducers: () => number;
-  readonly #roomForMirroredAborts: () => number;
+  readonly #mirrorLimits: MirrorLimits | undefined;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -113,11 +113,9 @@ export class Appender {
     clock: Clock,
     writes: DiskWrites,
     diskSpace: DiskSpace | undefined,
-    mirroredProducers = () => log.producers.size,
-    roomForMirroredAborts = () => Number.POSITIVE_INFINITY,
+    mirrorLimits: MirrorLimits | undefined,
   ) {
-    this.#roomForMirroredAborts = roomForMirroredAborts;
-    this.#mirroredProducers = mirroredProducers;
+    this.#mirrorLimits = mirrorLimits;
     this.#log = log;
     this.#clock = clock;
     this.#writes = writes;
@@ -311,13 +309,12 @@ export class Appender {
     const lastOffset = last?.lastOffset ?? baseOffset - 1;
     const info = { baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset, isDuplicate: false };
     if (last === undefined) return { pending, info, bytes: null };
-    checkMirroredProducers(this.#log, found, this.#mirroredProducers);
-    // A promotion must always be able to abort the open transactions.
-    if (operation === 'append') checkMirroredAborts(this.#log, found, this.#roomForMirroredAborts);
     if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
+    // A promotion must always be able to abort the open transactions.
+    if (operation === 'append') this.#mirrorLimits?.admit(this.#log, found);
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     for (const batch of found) {
-      adoptBatch(batch, leaderEpoch);
+      adoptBatch(batch, leaderEpoch, this.#log.producers);
       this.#book(batch);
     }
     this.#log.stageUntil(last.nextOffset);

@@ -1,14 +1,13 @@
 /** Determines which batches the leader of a mirror partition appends to its log (ADR 0093). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
+  isMirroredProducerId,
   MAX_APPEND_OFFSETS,
   type MirrorOperation,
   mirroredProducerId,
-  sourceProducerId,
 } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
-import { integerKey } from '../../../common/collections/safe-keys.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';
@@ -53,67 +52,37 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
   return found;
 }
 
-/** Each producer of a partition takes about 500 bytes of heap, and a source can invent one per 68 bytes. */
-const MAX_MIRRORED_PRODUCERS = 300_000;
+type KnownProducers = Pick<ReadonlySet<number>, 'has'>;
 
 /**
- * @param held counts the producers of all mirror partitions in the log's directory
- * @throws POLICY_VIOLATION if the batches have too many new producers
+ * Returns the ID under which a partition stores the batches of a source's producer. An ID that the partition already has
+ * stays as it is: that of an abort marker from this broker, or one that an earlier version did not shift. This merges no
+ * producers, because a source's log has the batches of older generations first.
  */
-export function checkMirroredProducers(log: LogState, batches: readonly BatchView[], held: () => number): void {
-  const ids = batches.map(({ producerId }) => producerId).filter((id) => id >= 0);
-  const added = new Set(
-    ids
-      .map(mirroredProducerId)
-      .filter((id) => !log.producers.has(id))
-      .map(integerKey),
-  );
-  if (added.size === 0 || held() + added.size <= MAX_MIRRORED_PRODUCERS) return;
-  throw new KafkaError(
-    'POLICY_VIOLATION',
-    `cannot copy into ${log.name}: mirrors and restores may have at most ${MAX_MIRRORED_PRODUCERS} producers per log directory. ` +
-      'Wait for idle ones to expire (producer.id.expiration.ms), or copy fewer topics at a time',
-  );
-}
-
-/**
- * Transaction indexes stay in memory, and one `read_committed` fetch may have to search all of a partition's.
- * @param room returns how many more aborted transactions the mirror partitions in the log's directory may have
- * @throws POLICY_VIOLATION if the batches abort more than that
- */
-export function checkMirroredAborts(log: LogState, batches: readonly BatchView[], room: () => number): void {
-  const aborts = batches.filter((each) => each.isControl && each.producerId >= 0 && readMarker(each)?.type === 'abort');
-  if (aborts.length === 0 || aborts.length <= room()) return;
-  throw new KafkaError(
-    'POLICY_VIOLATION',
-    `cannot copy into ${log.name}: the mirrors and restores in its log directory have too many aborted transactions. ` +
-      'If you trust the source, raise samsa.mirror.max.aborted.transactions and restart the brokers',
-  );
+export function storedProducerId(producerId: number, known: KnownProducers): number {
+  return isMirroredProducerId(producerId) && known.has(producerId) ? producerId : mirroredProducerId(producerId);
 }
 
 /**
  * Rewrites a batch from the source cluster with this cluster's leader epoch and with a producer ID that cannot collide
  * with a local producer's.
  */
-export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
+export function adoptBatch(batch: BatchView, leaderEpoch: number, known: KnownProducers): void {
   // Message formats from before Kafka 0.11 have neither a leader epoch nor a producer ID.
   if (batch.magic < 2) return;
   batch.setPartitionLeaderEpoch(leaderEpoch);
-  const producerId = mirroredProducerId(batch.producerId);
+  const producerId = storedProducerId(batch.producerId, known);
   if (producerId !== batch.producerId) batch.setProducerId(producerId);
 }
 
-/**
- * Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. Like batches
- * from the source, they get their stored producer IDs from `adoptBatch`.
- */
+/** Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. */
 export function abortMarkers(producers: Iterable<ProducerEntry>, baseOffset: number, timestamp: number): Buffer[] {
   return [...producers]
     .filter(({ currentTransactionFirstOffset }) => currentTransactionFirstOffset >= 0)
     .map(({ producerId, producerEpoch, coordinatorEpoch }, at) =>
       buildEndTxnMarker({
         type: 'abort',
-        producerId: sourceProducerId(producerId),
+        producerId,
         producerEpoch,
         timestamp,
         coordinatorEpoch: Math.max(coordinatorEpoch, 0),

@@ -4,6 +4,7 @@
  * determine the last stable offset.
  */
 
+import { isMirroredProducerId } from '../../../../protocol/mirror.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
@@ -129,6 +130,8 @@ export class ProducerState {
     const entry = this.#entry(producerId);
     setEpoch(entry, batch.producerEpoch);
     const { lastSequence, lastOffset, baseOffset, maxTimestamp, partitionLeaderEpoch } = batch;
+    // The producer of a copied batch cannot retry it here.
+    if (isMirroredProducerId(producerId)) entry.batches.length = 0;
     if (entry.leaderEpoch !== partitionLeaderEpoch) {
       entry.leaderEpoch = partitionLeaderEpoch;
       if (entry.batches.length > 0) entry.previousLeaderBatches = [...entry.batches];

@@ -1,0 +1,21 @@
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { describeConfigs } from '../../client/configs.ts';
+import { valuesOf } from './topics.ts';
+
+/** The sum of a config over all brokers. It is infinite if the user may not read it. */
+export async function totalLimit(cluster: Cluster, key: string): Promise<number> {
+  let total = 0;
+  for (const { nodeId } of (await cluster.retrying(() => cluster.metadata([]))).brokers) {
+    const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
+    const configs = await cluster
+      .retrying(() => describeConfigs(cluster, broker, { keys: [key] }))
+      .catch((failure: unknown) => {
+        if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return [];
+        throw failure;
+      });
+    total += Number(valuesOf(configs)[key] ?? Number.POSITIVE_INFINITY);
+  }
+  return total;
+}

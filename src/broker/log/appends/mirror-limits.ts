@@ -1,0 +1,73 @@
+/** Limits the state that a mirror's source or an archive can make the logs of one directory hold (ADR 0128). */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { integerKey } from '../../../common/collections/safe-keys.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { LogState } from '../log-state.ts';
+import { storedProducerId } from './mirror-batches.ts';
+import { readMarker } from './producer-checks.ts';
+
+/** Each producer of a partition takes about 500 bytes of heap, and a source can invent one per 68 bytes. */
+const MAX_PRODUCERS = 300_000;
+/** A count visits every segment, so appends in between only add to it. */
+const RECOUNT_MS = 1000;
+
+type Counted = Pick<LogState, 'config' | 'abortedCount'> & { readonly producers: { readonly size: number } };
+
+export class MirrorLimits {
+  readonly #clock: Clock;
+  readonly #logs: () => readonly Counted[];
+  readonly #maxAborts: number;
+  #held = { producers: 0, aborts: 0, countedMs: Number.NEGATIVE_INFINITY };
+
+  /**
+   * @param maxAborts `samsa.mirror.max.aborted.transactions`. Transaction indexes stay in memory, and one
+   * `read_committed` fetch may have to search all of a partition's.
+   */
+  constructor(clock: Clock, logs: () => readonly Counted[], maxAborts = Number.POSITIVE_INFINITY) {
+    this.#clock = clock;
+    this.#logs = logs;
+    this.#maxAborts = maxAborts;
+  }
+
+  /**
+   * Counts the new producers and aborted transactions of batches that are about to be appended.
+   * @throws POLICY_VIOLATION if there are too many
+   */
+  admit(log: LogState, batches: readonly BatchView[]): void {
+    const ofProducers = batches.filter(({ producerId }) => producerId >= 0);
+    const ids = ofProducers.map(({ producerId }) => storedProducerId(producerId, log.producers));
+    const producers = new Set(ids.filter((id) => !log.producers.has(id)).map(integerKey)).size;
+    const aborts = ofProducers.filter((batch) => batch.isControl && readMarker(batch)?.type === 'abort').length;
+    if (producers + aborts === 0) return;
+    const held = this.#count();
+    if (producers > 0 && held.producers + producers > MAX_PRODUCERS) {
+      throw new KafkaError(
+        'POLICY_VIOLATION',
+        `cannot copy into ${log.name}: mirrors and restores may have at most ${MAX_PRODUCERS} producers per log directory. ` +
+          'Wait for idle ones to expire (producer.id.expiration.ms), or copy fewer topics at a time',
+      );
+    }
+    if (aborts > 0 && held.aborts + aborts > this.#maxAborts) {
+      throw new KafkaError(
+        'POLICY_VIOLATION',
+        `cannot copy into ${log.name}: the mirrors and restores in its log directory have too many aborted transactions. ` +
+          'If you trust the source, raise samsa.mirror.max.aborted.transactions and restart the brokers',
+      );
+    }
+    held.producers += producers;
+    held.aborts += aborts;
+  }
+
+  #count() {
+    const countedMs = this.#clock.monotonic();
+    if (countedMs - this.#held.countedMs < RECOUNT_MS) return this.#held;
+    this.#held = { producers: 0, aborts: 0, countedMs };
+    for (const log of this.#logs()) {
+      if (log.config.mirror === null) continue;
+      this.#held.producers += log.producers.size;
+      this.#held.aborts += log.abortedCount;
+    }
+    return this.#held;
+  }
+}
