@@ -76,6 +76,17 @@ export function isMirroredProducerId(producerId: number): boolean {
   return producerId >= FIRST_MIRRORED_PRODUCER_ID;
 }
 
+export type KnownProducers = Pick<ReadonlySet<number>, 'has'>;
+
+/**
+ * Returns the ID under which a partition stores the batches of a source's producer. An ID that the partition already has
+ * stays as it is: that of an abort marker from this broker, or one that an earlier version did not shift. This merges no
+ * producers, because a source's log has the batches of older generations first.
+ */
+export function storedProducerId(producerId: number, known: KnownProducers): number {
+  return isMirroredProducerId(producerId) && known.has(producerId) ? producerId : mirroredProducerId(producerId);
+}
+
 /**
  * The maximum number of offsets that one append may cover. A segment stores relative offsets in 31 bits, and an append
  * never spans two segments.
@@ -104,7 +115,8 @@ class UnsafeSourceError extends KafkaError {
   }
 }
 
-function checkOffset(offset: number): void {
+/** @throws INVALID_RECORD */
+export function checkOffset(offset: number): void {
   if (offset <= MAX_MIRRORED_OFFSET) return;
   throw new UnsafeSourceError(`offset ${offset}: the highest offset that can be mirrored or restored is 2^40`);
 }

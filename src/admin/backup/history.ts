@@ -67,6 +67,8 @@ export interface OffsetHistory {
    * committed one yet.
    */
   readonly isComplete: boolean;
+  /** The keys whose last commit is followed by records that compaction has removed, which may have been newer ones. */
+  readonly uncertain: ReadonlySet<string>;
 }
 
 export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group' | 'topic' | 'partition'>): string {
@@ -76,8 +78,15 @@ export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group'
 /**
  * Returns the groups' committed offsets as of the restore's point in time. Offsets that were committed in a transaction
  * are included only if that transaction's records are restored.
+ * @param deletedAfterMs for restored topics that were deleted, a time at which they still existed. They keep the offsets
+ * from before the deletion.
  */
-export async function offsetHistory(scans: readonly PartitionScan[], options: TransferOptions): Promise<OffsetHistory> {
+export async function offsetHistory(
+  scans: readonly PartitionScan[],
+  options: TransferOptions,
+  deletedAfterMs: ReadonlyMap<string, number> = new Map(),
+): Promise<OffsetHistory> {
+  const uncertain = new Set<string>();
   const offsets = new Map<string, GroupOffset | null>();
   let isComplete = scans.length > 0;
   const scanOf = new Map(scans.map((scan) => [scan.source, scan]));
@@ -88,18 +97,25 @@ export async function offsetHistory(scans: readonly PartitionScan[], options: Tr
      * the higher offset wins, regardless of which transaction committed last.
      */
     const positions = new Map<string, number>();
-    const apply = ({ key, value, offset: position }: Record): void => {
+    const deleted = new Set<string>();
+    let [nextOffset, lastGap, isPast] = [0, -1, false];
+    const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);
-      if (found === undefined || position < (positions.get(name) ?? 0)) return;
+      if (found === null && timestamp >= (deletedAfterMs.get(place.topic) ?? Number.POSITIVE_INFINITY))
+        deleted.add(name);
+      if (found === undefined || deleted.has(name) || position < (positions.get(name) ?? 0)) return;
       positions.set(name, position);
       offsets.set(name, found && { ...place, offset: found.offset, metadata: found.metadata, isShareGroup: false });
     };
     const add = (stored: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) isComplete = false;
+      if (isAfterGap && !isPast && nextOffset < partition.cutOffset) lastGap = stored.baseOffset;
+      ({ nextOffset } = stored);
       const batch = scanOf.get(partition)!.select(stored);
+      isPast ||= batch === undefined && !stored.isTransactional && stored.count > 0;
       if (batch === undefined) return;
       const found = [...records(batch)];
       if (batch.isControl) {
@@ -113,9 +129,13 @@ export async function offsetHistory(scans: readonly PartitionScan[], options: Tr
         found.forEach(apply);
       }
     };
-    return { add };
+    const finish = (): void => {
+      if (!isPast && nextOffset < partition.cutOffset) [isComplete, lastGap] = [false, partition.cutOffset];
+      for (const [name, position] of positions) if (position < lastGap) uncertain.add(name);
+    };
+    return { add, finish };
   });
-  return { offsets, isComplete };
+  return { offsets, isComplete, uncertain };
 }
 
 interface Replayer {

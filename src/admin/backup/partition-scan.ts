@@ -51,6 +51,9 @@ export class PartitionScan {
   readonly cutOff = { count: 0, endOffset: 0 };
   /** The number of aborted transactions up to the point in time. */
   abortedCount = 0;
+  /** Where compaction has first removed records that the previous backup does not have, or an offset before that. */
+  firstGap = Number.POSITIVE_INFINITY;
+  #nextOffset: number;
   /** The base sequence of the last non-transactional batch of each producer: restored, and not or not yet restored. */
   readonly #sequences = new Map<IntegerKey, number>();
   readonly #laterSequences = new Map<IntegerKey, number>();
@@ -69,10 +72,14 @@ export class PartitionScan {
   constructor(source: SourcePartition, timeMs: (producerId?: number) => number) {
     this.source = source;
     this.#timeMs = timeMs;
+    this.#nextOffset = Math.max(source.startOffset, source.earlierOffset);
   }
 
   /** Adds a batch to the scan. It must be called for every batch of the partition, in offset order. */
   add(batch: BatchView): void {
+    if (batch.magic >= 2 && batch.nextOffset - this.#nextOffset > batch.count)
+      this.firstGap = Math.min(this.firstGap, this.#nextOffset);
+    this.#nextOffset = Math.max(this.#nextOffset, batch.nextOffset);
     if (isEmpty(batch)) return;
     this.firstTimestampMs ??= batch.maxTimestamp;
     this.#lastBatchMs = batch.maxTimestamp;

@@ -44,6 +44,8 @@ export interface SourceTopic extends Omit<ArchivedTopic, 'partitions'> {
   readonly partitions: readonly SourcePartition[];
   /** The objects that are already known to be damaged. Any such object prevents this topic from being restored. */
   readonly damaged: readonly DamagedObject[];
+  /** If the topic is missing from the later of two backups, the time of the earlier one. */
+  readonly deletedAfterMs?: number;
   /** Warnings to show if this topic is restored. */
   readonly warnings: readonly string[];
 }
@@ -211,6 +213,7 @@ function mergeTopics(
   const deleted = [...(isBetween ? before.values() : [])].map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((_, partition) => partitionOf(archive, topic, partition)),
+    deletedAfterMs: backupTimeMs(previous!.id),
     damaged: [],
     warnings: [`${topic.name} is not in backup ${backup.id}, so it has only the records of backup ${previous!.id}`],
   }));

@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import { checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { records } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -121,6 +121,7 @@ interface Target {
 }
 
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+const MAX_PARTITIONS = 20_000;
 const MAX_ABORTS_CONFIG = 'samsa.mirror.max.aborted.transactions';
 const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
@@ -321,6 +322,15 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, o
       replicationFactor: options.replicationFactor,
     },
   }));
+  const ends = selected.flatMap(({ partitions }) => partitions.map(({ endOffset }) => endOffset));
+  ends.forEach(checkOffset);
+  // Offsets alone need a segment for every 2^31, even if the archive has no records.
+  const size = ends.reduce((sum, endOffset) => sum + 1 + Math.floor(endOffset / 2 ** 31), 0);
+  if (size > MAX_PARTITIONS) {
+    throw new BackupError(
+      `one restore copies at most ${MAX_PARTITIONS} partitions, and counts every 2^31 offsets as another, but these topics come to ${size}. Divide them with --topics`,
+    );
+  }
   const names = new Set<string>();
   for (const { source: from, topic } of targets) {
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
@@ -425,6 +435,19 @@ async function planRestore(
         `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
     );
   }
+  const compacted = targets.flatMap(({ source }) =>
+    source.configs['cleanup.policy']?.includes('compact') ? source.partitions : [],
+  );
+  // A removed record matters only if the one that replaced it is left out.
+  const thinned = [...compacted, ...schemaLog].filter(
+    (each) => scanOf(each).firstGap <= endOf(each) && endOf(each) < each.endOffset,
+  );
+  if (thinned.length > 0) {
+    omit(
+      `compaction has removed records of ${someOf(thinned.map(partitionName))} before they were backed up, so keys that were ` +
+        'written again after the restore point may be stale or missing. To get the keys as an earlier backup has them, use --backup alone',
+    );
+  }
   const aborted = dataLogs.reduce((sum, each) => sum + scanOf(each).abortedCount, 0);
   // The limit applies per log directory, and to followers' logs too, so this is only an estimate.
   if (aborted > 0 && aborted > (await totalLimit(cluster, MAX_ABORTS_CONFIG))) {
@@ -442,7 +465,10 @@ async function planRestore(
 
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
   const ends = new Map(dataLogs.map((each) => [partitionName(each), endOf(each)]));
-  const history = await offsetHistory(groupLog.map(scanOf), options);
+  const deletions = targets.flatMap(({ source: { name, deletedAfterMs: ms } }) =>
+    ms === undefined ? [] : [[name, ms] as const],
+  );
+  const history = await offsetHistory(groupLog.map(scanOf), options, new Map(deletions));
   const offsets = offsetsAtCut(source, history, (each) => ends.has(partitionName(each)), warn).map((each) => ({
     ...clampedTo(ends.get(partitionName(each))!, each),
     topic: names.get(each.topic)!,
@@ -549,6 +575,22 @@ function offsetsAtCut(
   const isNeeded = (each: GroupOffset): boolean => isRestored(each) && (each.isShareGroup || !history.isComplete);
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);
+  // Without a later backup, the snapshot is from just before the restore point.
+  for (const [key, each] of laterOffsets.length === 0 ? earlier : [])
+    if (history.uncertain.has(key)) known.set(key, each);
+  const isStale = (each: GroupOffset): boolean => {
+    const key = offsetKey(each);
+    const isUncertain = history.uncertain.has(key) || !history.offsets.has(key);
+    return (
+      !each.isShareGroup && isNeeded(each) && isUncertain && known.has(key) && known.get(key)?.offset !== each.offset
+    );
+  };
+  const stale = new Set(laterOffsets.filter(isStale).map(({ group }) => group));
+  if (stale.size > 0) {
+    warn(
+      `the position of ${someOf(stale)} at that time is uncertain, because the backup lacks some commits. An earlier one is restored, which may repeat records`,
+    );
+  }
   const later = laterOffsets.filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
   for (const group of new Set(later.map((each) => each.group))) {
     warn(

@@ -48,10 +48,11 @@ export class DirectoryStore implements Store {
     const unfinished = path + UNFINISHED;
     const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
     const written = new WrittenContent();
+    await writing(this.#refuseLinks(key));
     await writing(fs.makeDirectory(dirname(path)));
     await writing(syncParents(fs, dirname(path)));
     if (options?.isShared === true) return writing(fs.replaceFile(path, await source.read(0, source.sizeBytes)));
-    const file = await writing(fs.open(unfinished, { create: true }));
+    const file = await writing(fs.open(unfinished, { create: true, noFollow: true }));
     try {
       try {
         let position = 0;
@@ -96,6 +97,7 @@ export class DirectoryStore implements Store {
     signal?.throwIfAborted();
     const path = this.#pathOf(key);
     const remove = async (): Promise<void> => {
+      await this.#refuseLinks(key);
       await this.#fs.remove(path + UNFINISHED);
       await this.#fs.remove(path);
       await this.#fs.syncDirectory(dirname(path)).catch(ignoreMissing);
@@ -121,6 +123,7 @@ export class DirectoryStore implements Store {
     signal?: AbortSignal,
   ): AsyncGenerator<StoredObject> {
     const listing = <T>(step: Promise<T>) => this.#explained(`list ${prefix}`, step.catch(ignoreMissing));
+    await listing(this.#refuseLinks(prefix));
     const folders = [prefix.slice(0, prefix.lastIndexOf('/') + 1)];
     for (const folder of folders) {
       signal?.throwIfAborted();
@@ -132,6 +135,15 @@ export class DirectoryStore implements Store {
         const stat = await listing(this.#fs.stat(this.#pathOf(key)));
         if (stat !== undefined) yield { key, sizeBytes: stat.size };
       }
+    }
+  }
+
+  /** Anyone who can write to the directory could otherwise have files elsewhere replaced or deleted. */
+  async #refuseLinks(key: string): Promise<void> {
+    for (const { index } of key.matchAll(/\//g)) {
+      const folder = key.slice(0, index);
+      if (!(await this.#fs.isLink(this.#pathOf(folder)))) continue;
+      throw new StoreError('invalid', `${folder} in ${this.name} is a symbolic link; replace it with a directory`);
     }
   }
 

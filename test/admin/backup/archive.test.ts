@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Archive, backupId } from '../../../src/admin/backup/archive.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
+import { bytesSource, StoreError } from '../../../src/common/storage/store.ts';
 
 test('the index of a directory archive stays intact when several backups write it concurrently', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
@@ -15,4 +16,28 @@ test('the index of a directory archive stays intact when several backups write i
   );
   await Promise.all(indexes.map((backups) => archive.writeIndex({ clusterId: 'x', backups })));
   expect(indexes).toContainEqual((await archive.contents()).ids);
+});
+
+// On Windows, creating a link to a file needs a privilege, and Node cannot refuse to follow one.
+test.skipIf(process.platform === 'win32')('links in a directory archive never lead to other files', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const [root, victim] = [join(directory, 'archive'), join(directory, 'victim')];
+  mkdirSync(root);
+  writeFileSync(victim, 'precious');
+  for (const name of ['a.part', `a.${process.pid}-0.tmp`]) symlinkSync(victim, join(root, name));
+  symlinkSync(directory, join(root, 'segments'));
+  const store = new DirectoryStore(new NodeFileSystem(), root, 'backups');
+  const source = bytesSource(Buffer.from('other'));
+  const attempts = [
+    () => store.put('a', source),
+    () => store.put('a', source, { isShared: true }),
+    () => store.put('segments/victim', source),
+    () => store.delete('segments/victim'),
+    () => store.list('segments/').next(),
+  ];
+  for (const attempt of attempts) {
+    await expect(attempt()).rejects.toThrow(StoreError);
+    expect(readFileSync(victim, 'utf8')).toBe('precious');
+  }
 });

@@ -11,6 +11,7 @@ import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { Archive } from '../../../src/admin/backup/archive.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
@@ -422,6 +423,35 @@ it('a promotion reports the delayed messages that the source schedules or cancel
   expect((await world.finish(promotion)).notCopied).toContainEqual(
     expect.stringContaining('scheduled or cancelled 2 delayed messages'),
   );
+});
+
+it('an archive cannot ask for any number of segments by its offsets alone', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  const archive = new Archive(world.bucket);
+  const backup = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  const topic = backup.topics.find(({ name }) => name === 'orders')!;
+  const partitions = Array(40).fill({ ...topic.partitions[0], endOffset: 2 ** 40, cutOffset: 2 ** 40 });
+  await world.finish(archive.writeBackup({ ...backup, topics: [{ ...topic, partitions }] }));
+  await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow('at most 20000 partitions');
+});
+
+it('a source cannot ask for any number of segments by its offsets alone', async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  const topic = { name: 'copy', partitions: 2, configs: new Map(), mirror: 'old', source: 'x' };
+  await world.finish(createMirrorTopic(cluster, topic));
+  const skip = (baseOffset: number) => {
+    const batch = buildBatch([], { baseOffset, lastOffsetDelta: 2 ** 30 });
+    return world.finish(
+      cluster.retrying(() => sendMirrorOperation(cluster, { topic: 'copy', partition: 1 }, 'append', batch)),
+    );
+  };
+  await skip(0);
+  const { log } = world.nodes[0]!.broker.replicas.get({ topic: 'copy', partition: 0 });
+  vi.spyOn(log, 'logEndOffset', 'get').mockReturnValue(10_000 * 2 ** 31);
+  await world.run(1000);
+  await expect(skip(2 ** 30 + 1)).rejects.toThrow('too many offsets');
 });
 
 it('a delivery is not mistaken for a batch of an earlier cluster that had the same producer ID', async () => {

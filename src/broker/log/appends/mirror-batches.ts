@@ -1,10 +1,10 @@
 /** Determines which batches the leader of a mirror partition appends to its log (ADR 0093). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
-  isMirroredProducerId,
+  type KnownProducers,
   MAX_APPEND_OFFSETS,
   type MirrorOperation,
-  mirroredProducerId,
+  storedProducerId,
 } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
@@ -50,17 +50,6 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     throw new KafkaError('INVALID_RECORD', `one append to ${name} cannot span ${offset - nextOffset} offsets`);
   }
   return found;
-}
-
-type KnownProducers = Pick<ReadonlySet<number>, 'has'>;
-
-/**
- * Returns the ID under which a partition stores the batches of a source's producer. An ID that the partition already has
- * stays as it is: that of an abort marker from this broker, or one that an earlier version did not shift. This merges no
- * producers, because a source's log has the batches of older generations first.
- */
-export function storedProducerId(producerId: number, known: KnownProducers): number {
-  return isMirroredProducerId(producerId) && known.has(producerId) ? producerId : mirroredProducerId(producerId);
 }
 
 /**

@@ -1,24 +1,41 @@
 /** Limits the state that a mirror's source or an archive can make the logs of one directory hold (ADR 0128). */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { type KnownProducers, storedProducerId } from '../../../../protocol/mirror.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { integerKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { LogState } from '../log-state.ts';
-import { storedProducerId } from './mirror-batches.ts';
 import { readMarker } from './producer-checks.ts';
 
 /** Each producer of a partition takes about 500 bytes of heap, and a source can invent one per 68 bytes. */
 const MAX_PRODUCERS = 300_000;
+/** Every 2^31 offsets need a segment, even without records. */
+const MAX_LAPS = 10_000;
 /** A count visits every segment, so appends in between only add to it. */
 const RECOUNT_MS = 1000;
 
-type Counted = Pick<LogState, 'config' | 'abortedCount'> & { readonly producers: { readonly size: number } };
+interface Counted {
+  readonly config: { readonly mirror: object | null };
+  readonly abortedCount: number;
+  readonly logStartOffset: number;
+  readonly producers: { readonly size: number };
+  readonly logEndOffset: number;
+}
+
+interface Appended {
+  readonly name: string;
+  readonly nextOffset: number;
+  readonly producers: KnownProducers;
+}
+
+function lapsBetween(startOffset: number, endOffset: number): number {
+  return Math.floor(endOffset / 2 ** 31) - Math.floor(startOffset / 2 ** 31);
+}
 
 export class MirrorLimits {
   readonly #clock: Clock;
   readonly #logs: () => readonly Counted[];
   readonly #maxAborts: number;
-  #held = { producers: 0, aborts: 0, countedMs: Number.NEGATIVE_INFINITY };
+  #held = { producers: 0, aborts: 0, laps: 0, countedMs: Number.NEGATIVE_INFINITY };
 
   /**
    * @param maxAborts `samsa.mirror.max.aborted.transactions`. Transaction indexes stay in memory, and one
@@ -31,15 +48,16 @@ export class MirrorLimits {
   }
 
   /**
-   * Counts the new producers and aborted transactions of batches that are about to be appended.
+   * Counts the new producers, aborted transactions and offsets of batches that are about to be appended.
    * @throws POLICY_VIOLATION if there are too many
    */
-  admit(log: LogState, batches: readonly BatchView[]): void {
+  admit(log: Appended, batches: readonly BatchView[]): void {
     const ofProducers = batches.filter(({ producerId }) => producerId >= 0);
     const ids = ofProducers.map(({ producerId }) => storedProducerId(producerId, log.producers));
     const producers = new Set(ids.filter((id) => !log.producers.has(id)).map(integerKey)).size;
     const aborts = ofProducers.filter((batch) => batch.isControl && readMarker(batch)?.type === 'abort').length;
-    if (producers + aborts === 0) return;
+    const laps = lapsBetween(log.nextOffset, batches.at(-1)!.nextOffset);
+    if (producers + aborts + laps === 0) return;
     const held = this.#count();
     if (producers > 0 && held.producers + producers > MAX_PRODUCERS) {
       throw new KafkaError(
@@ -55,6 +73,11 @@ export class MirrorLimits {
           'If you trust the source, raise samsa.mirror.max.aborted.transactions and restart the brokers',
       );
     }
+    if (laps > 0 && held.laps + laps > MAX_LAPS) {
+      const excess = 'the mirrors and restores in its log directory span too many offsets; copy fewer topics at a time';
+      throw new KafkaError('POLICY_VIOLATION', `cannot copy into ${log.name}: ${excess}`);
+    }
+    held.laps += laps;
     held.producers += producers;
     held.aborts += aborts;
   }
@@ -62,11 +85,12 @@ export class MirrorLimits {
   #count() {
     const countedMs = this.#clock.monotonic();
     if (countedMs - this.#held.countedMs < RECOUNT_MS) return this.#held;
-    this.#held = { producers: 0, aborts: 0, countedMs };
+    this.#held = { producers: 0, aborts: 0, laps: 0, countedMs };
     for (const log of this.#logs()) {
       if (log.config.mirror === null) continue;
       this.#held.producers += log.producers.size;
       this.#held.aborts += log.abortedCount;
+      this.#held.laps += lapsBetween(log.logStartOffset, log.logEndOffset);
     }
     return this.#held;
   }

@@ -64,6 +64,10 @@ export abstract class FileSystemLayer implements FileSystem {
     return this.access(path, (at) => this.below.exists(at));
   }
 
+  isLink(path: string): Promise<boolean> {
+    return this.access(path, (at) => this.below.isLink(at));
+  }
+
   stat(path: string): Promise<FileStat> {
     return this.access(path, (at) => this.below.stat(at));
   }

@@ -12,6 +12,8 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** Opens the file read-only, which works without write permission. */
   readonly readOnly?: boolean;
+  /** Fails if the file is a symbolic link, except on Windows. */
+  readonly noFollow?: boolean;
   /**
    * Makes `File.write` resolve only after its bytes have been flushed to disk. This option does not apply to
    * `writeSync`.
@@ -39,6 +41,8 @@ export interface FileSystem {
    */
   replaceFile(path: string, data: Buffer | string): Promise<void>;
   exists(path: string): Promise<boolean>;
+  /** Whether the path is a symbolic link. */
+  isLink(path: string): Promise<boolean>;
   /** Returns a file's size and modification time. Throws ENOENT if the path does not exist. */
   stat(path: string): Promise<FileStat>;
   setModifiedMs(path: string, modifiedMs: number): Promise<void>;

@@ -239,6 +239,10 @@ export class MemoryFileSystem implements FileSystem {
     return this.#names.has(path);
   }
 
+  async isLink(): Promise<boolean> {
+    return false;
+  }
+
   async stat(path: string): Promise<FileStat> {
     await this.#takeTime?.('list');
     return this.#stat(path);

@@ -71,9 +71,10 @@ class SystemCalls implements FileSystem {
     this.#descriptors.onShortage(closeIdle);
   }
 
-  async open(path: string, { create = false, readOnly = false, durable = false }: OpenOptions = {}): Promise<File> {
-    const { O_RDONLY, O_RDWR, O_CREAT, O_DSYNC } = fs.constants;
-    const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0);
+  async open(path: string, options: OpenOptions = {}): Promise<File> {
+    const { create = false, readOnly = false, durable = false, noFollow = false } = options;
+    const { O_RDONLY, O_RDWR, O_CREAT, O_DSYNC, O_NOFOLLOW = 0 } = fs.constants;
+    const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0) | (noFollow ? O_NOFOLLOW : 0);
     // With O_DSYNC, a write and its fdatasync take only one trip to the thread pool. It is used only on Linux, because
     // on macOS it does not flush the drive's cache.
     if (durable && process.platform === 'linux') return this.#openFile(path, flags | O_DSYNC);
@@ -126,16 +127,18 @@ class SystemCalls implements FileSystem {
    * Writes a file, retrying if descriptors run out. A retry is safe because the failed attempt neither opened nor
    * modified the file.
    */
-  async #write(path: string, data: Buffer | string, flush: boolean): Promise<void> {
+  async #write(path: string, data: Buffer | string, flush: boolean, flag: string | number = 'w'): Promise<void> {
     await this.#descriptors
-      .run(() => promises.writeFile(path, data, { flush, mode: FILE_MODE }))
+      .run(() => promises.writeFile(path, data, { flush, flag, mode: FILE_MODE }))
       .catch((error) => rethrowWithPath(path, error));
   }
 
   async replaceFile(path: string, data: Buffer | string): Promise<void> {
     const temporary = `${path}.${process.pid}-${this.#temporaries++}.tmp`;
     try {
-      await this.#write(temporary, data, true);
+      // The name is predictable, so someone else who can write to the directory may have put a link there.
+      const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW = 0 } = fs.constants;
+      await this.#write(temporary, data, true, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW);
       await promises.rename(temporary, path);
     } catch (error) {
       await promises.rm(temporary, { force: true }).catch(() => {});
@@ -148,6 +151,15 @@ class SystemCalls implements FileSystem {
     try {
       await promises.access(path);
       return true;
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return false;
+      throw error;
+    }
+  }
+
+  async isLink(path: string): Promise<boolean> {
+    try {
+      return (await promises.lstat(path)).isSymbolicLink();
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return false;
       throw error;

@@ -1,0 +1,114 @@
+/** What a restore does when compaction or a deletion has changed the history that it reads. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { takeBackup } from '../../../src/admin/backup/backup.ts';
+import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import type { Message } from '../../../src/client/messages.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { ensureTopic } from '../../../src/client/topics.ts';
+import { type Site, Sites, signal } from './sites.ts';
+
+const COMPACTS_SOON = { 'log.roll.ms': '5000', 'log.cleaner.backoff.ms': '1000' };
+
+async function start(configs = {}) {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(COMPACTS_SOON), await world.open()];
+  await world.finish(ensureTopic(old.cluster, { name: 'orders', configs }));
+  const producer = new Producer(old.cluster);
+  const send = (...messages: Message[]) => world.finish(producer.send('orders', messages));
+  const commit = (offset: number) =>
+    world.finish(commitOffsets(old.cluster, 'billing', [{ topic: 'orders', partition: 0, offset }]));
+  return {
+    world,
+    old,
+    fresh,
+    send,
+    commit,
+    /** Produces and consumes the records up to `offset`, from `from` on. */
+    async advance(from: number, offset: number) {
+      await send(...Array(offset - from).fill({ value: 'a' }));
+      await commit(offset);
+      await world.run(500);
+    },
+    /** Repeats a write until compaction has removed the earlier ones. */
+    async supersede(write: () => Promise<unknown>) {
+      for (let round = 0; round < 4; round++) {
+        await world.run(7000);
+        await write();
+      }
+    },
+    offsetsIn: async ({ cluster }: Site) =>
+      (await world.finish(readGroupOffsets(cluster, new Set(['orders'])))).map(({ offset }) => offset),
+  };
+}
+
+it('a group keeps its position if its commits are compacted while the backup is running', async () => {
+  const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await advance(10, 100);
+  let resume = (): void => {};
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(async function (this: Cluster, ...args) {
+    if ((args[2] as unknown) === FETCH && args[1][0]?.topic === '__consumer_offsets') await resumed;
+    return toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const backup = takeBackup(old.cluster, world.bucket, { signal });
+  await supersede(() => commit(100));
+  resume();
+  await world.finish(backup);
+  await world.restore(fresh);
+  expect(await offsetsIn(fresh)).toEqual([100]);
+});
+
+it.each([true, false])('a restore to a time warns if the commits of that time are gone (%s)', async (isCompacted) => {
+  const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await advance(10, 100);
+  const atMs = world.time.now();
+  await world.run(500);
+  await advance(100, 110);
+  if (isCompacted) await supersede(() => commit(110));
+  await world.backUp(old);
+  const { warnings } = await world.restore(fresh, { atMs });
+  expect([await offsetsIn(fresh), warnings]).toEqual(
+    isCompacted ? [[10], [expect.stringMatching(/position of billing .* may repeat records/)]] : [[100], []],
+  );
+});
+
+it.each([true, false])('a restore to a time warns if keys of that time may be gone (%s)', async (isCompacted) => {
+  const { world, old, fresh, send, supersede } = await start({ 'cleanup.policy': 'compact', 'delete.retention.ms': 1 });
+  await send({ key: 'a', value: 'good' }, { key: 'b', value: 'good' });
+  await world.run(500);
+  await world.backUp(old);
+  await world.run(500);
+  const atMs = world.time.now();
+  await world.run(500);
+  const spoil = () => send({ key: 'a', value: 'bad' });
+  await (isCompacted ? supersede(spoil) : spoil());
+  await world.backUp(old);
+  const warning = expect.stringMatching(/orders-0 .* stale or missing.* --backup/);
+  expect((await world.restore(fresh, { atMs, dryRun: true })).warnings).toEqual(isCompacted ? [warning] : []);
+  expect((await world.restore(fresh)).warnings).toEqual([]);
+});
+
+it('a topic that is restored to a time after its deletion gets its offsets back', async () => {
+  const { world, old, advance, offsetsIn } = await start();
+  await advance(0, 100);
+  await world.backUp(old);
+  await world.run(500);
+  await world.deleteTopic(old, 'orders');
+  await world.run(2000);
+  const atMs = world.time.now();
+  await world.run(500);
+  await world.backUp(old);
+  await world.restore(old, { topics: ['orders'], atMs });
+  expect(await offsetsIn(old)).toEqual([100]);
+});
