@@ -161,7 +161,10 @@ export function cancel(situation: Situation, request: SchedulerRequest): Decisio
     const message = 'another user has scheduled this message; cancelling it requires Delete permission on its topic';
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message);
   }
-  const receipt = withReceipt(situation, request, { count: 1, storedCount: 1, result: 1 });
+  // A receipt takes more room than the message, and the client chooses the producer ID. Without a receipt, a retry
+  // reports that nothing was cancelled.
+  const isFull = situation.refusal !== null && receiptsOf(state, request).length === 0;
+  const receipt = isFull ? [] : withReceipt(situation, request, { count: 1, storedCount: 1, result: 1 });
   return { records: [tombstone(id), ...receipt], response: 1 };
 }
 

@@ -22,7 +22,7 @@ import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import { tombstone } from './decisions.ts';
-import { type Delivery, type ScheduledMessage, type SchedulerRecord, sizeOf, type TargetKey } from './records.ts';
+import type { Delivery, ScheduledMessage, SchedulerRecord, TargetKey } from './records.ts';
 import type { SchedulerState, Target } from './scheduler-state.ts';
 
 const MAX_MESSAGES = 500;
@@ -78,8 +78,10 @@ export interface DeliveryPorts {
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
-  /** Limits the number of concurrent deliveries, and therefore how many message payloads the broker holds in memory. */
+  /** Limits the number of concurrent deliveries, each of which has at most `MAX_BYTES` or a single message. */
   readonly permits: Semaphore;
+  /** Limits the total size of the larger messages that are being delivered. Small ones never wait for it. */
+  readonly largePermits: Semaphore;
   readonly stats: SchedulerStats;
 }
 
@@ -223,14 +225,16 @@ export class Deliveries {
   }
 
   async #run(target: Target, progress: Progress): Promise<void> {
-    const { clock, dueClock, permits } = this.#ports;
+    const { clock, dueClock, permits, largePermits } = this.#ports;
     const { signal } = this.#stopping;
     progress.timerMs = Number.POSITIVE_INFINITY;
     progress.isRunning = true;
     let failures = 0;
     while (!signal.aborted && this.#dueMs(target, progress) <= dueClock.now()) {
       try {
-        await permits.run(signal, () => this.#deliver(target, progress));
+        const bytes = Math.max(MAX_BYTES, this.#nextBytes(target));
+        const deliver = () => permits.run(signal, () => this.#deliver(target, progress, bytes));
+        await (bytes > MAX_BYTES ? largePermits.run(signal, deliver, bytes) : deliver());
         failures = 0;
         const pauseMs = progress.resumeMs - clock.monotonic();
         if (pauseMs > 0) await sleep(clock, pauseMs, signal);
@@ -244,13 +248,22 @@ export class Deliveries {
     this.#arm(target);
   }
 
+  /** The size of the message that the target's next batch starts with. */
+  #nextBytes({ number, delivery }: Target): number {
+    const { index } = this.#state;
+    const [id] = delivery?.ids ?? index.due(number, this.#ports.dueClock.now(), 1);
+    return id === undefined ? 0 : (index.get(id)?.bytes ?? 0);
+  }
+
   /** Delivers one batch. After a failure at any step, calling it again continues from the replayed state. */
-  async #deliver(target: Target, progress: Progress): Promise<void> {
+  async #deliver(target: Target, progress: Progress, permittedBytes: number): Promise<void> {
     const { clock, image, produce, stats } = this.#ports;
     const { topicId, partition } = target.key;
     const topic = image().topicsById.get(topicId);
     if (topic === undefined) return this.#drop(target);
-    const messages = await (target.delivery === null ? this.#begin(target, topic, progress) : this.#resume(target));
+    const messages = await (target.delivery === null
+      ? this.#begin(target, topic, progress, permittedBytes)
+      : this.#resume(target));
     const { delivery } = target;
     if (delivery === null) return;
     const { producerId, baseSequence, ids } = delivery;
@@ -292,7 +305,12 @@ export class Deliveries {
    * Starts a delivery: reads the next due messages, drops any that were cancelled in the meantime, and commits a
    * delivery record for the rest.
    */
-  async #begin(target: Target, topic: TopicImage, progress: Progress): Promise<ScheduledMessage[]> {
+  async #begin(
+    target: Target,
+    topic: TopicImage,
+    progress: Progress,
+    permittedBytes: number,
+  ): Promise<ScheduledMessage[]> {
     const { clock, dueClock, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
     const { read, release } = this.#log.reader();
@@ -302,6 +320,7 @@ export class Deliveries {
     for (const id of index.due(target.number, progress.beganMs, progress.maxMessages)) {
       const entry = index.get(id);
       if (entry === undefined) continue;
+      if (entry.bytes > (chosen.size > 0 ? room : permittedBytes)) break;
       const message = await read(entry.offset).catch((failure: unknown) => {
         if (toKafkaError(failure).error !== 'CORRUPT_MESSAGE') throw failure;
         this.#postpone(target, id, failure);
@@ -312,8 +331,7 @@ export class Deliveries {
         index.postpone(id, message.dueMs);
         continue;
       }
-      room -= sizeOf(message);
-      if (room < 0 && chosen.size > 0) break;
+      room -= entry.bytes;
       chosen.set(id, message);
     }
     release();

@@ -37,8 +37,13 @@ const UPKEEP_INTERVAL_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
+/** A delivery holds several copies of its message. */
+const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
+/** A read returns a whole batch, in which even a small message may have a neighbor of 16 MiB. */
+const MAX_CONCURRENT_READS = 4;
 
-export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'stats'> {
+export interface MessageSchedulerOptions
+  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
   readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
@@ -61,6 +66,8 @@ export class MessageScheduler implements Coordinator {
   /** Locked for a partition while it stores a large request. */
   readonly #backlogs = new KeyedMutex();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
+  readonly #largePermits = new Semaphore(() => MAX_LARGE_DELIVERY_BYTES);
+  readonly #reads = new Semaphore(() => MAX_CONCURRENT_READS);
   readonly #upkeep: BackgroundTasks;
   /**
    * Periodic maintenance starts only when this broker first becomes the leader of a scheduler partition, because a
@@ -254,6 +261,7 @@ export class MessageScheduler implements Coordinator {
         partition: topicPartition,
         writer: this.#options.writer,
         buffers: this.#options.buffers,
+        reads: this.#reads,
         write: (decide) =>
           this.#runtime.write('deliver', partition, () => ({ records: decide(), response: undefined })),
         onLoaded: () => this.#loaded.set(partition, shard),
@@ -263,7 +271,7 @@ export class MessageScheduler implements Coordinator {
           if (leaderEpoch !== undefined) this.#stale.set(partition, leaderEpoch);
         },
       },
-      { ...this.#options, dueClock, permits: this.#permits, stats: this.stats },
+      { ...this.#options, dueClock, permits: this.#permits, largePermits: this.#largePermits, stats: this.stats },
     );
     return shard;
   }

@@ -1,9 +1,11 @@
 /** One loaded __scheduled_messages partition, as managed by the coordinator runtime. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, recordBytes, recordsIn } from '../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { Shard } from '../coordinator/runtime/shard.ts';
@@ -29,6 +31,8 @@ export interface ShardHost {
   readonly writer: PartitionWriter;
   /** The buffer pool. Buffers that are read through `writer` must be released back to it. */
   readonly buffers: BufferPool;
+  /** Limits the concurrent reads of all partitions. */
+  readonly reads: Semaphore;
   readonly write: SchedulerLog['write'];
   readonly onLoaded: () => void;
   readonly onUnloaded: () => void;
@@ -107,9 +111,14 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     });
   }
 
+  async #read(offset: number, maxBytes: number): Promise<readonly Buffer[]> {
+    const { writer, reads, partition } = this.#host;
+    return (await reads.run(undefined, () => writer.read(partition, offset, maxBytes))).records;
+  }
+
   async prefetch(offset: number): Promise<BatchOffsets | undefined> {
-    const { writer, buffers, partition } = this.#host;
-    const { records } = await writer.read(partition, offset, READ_BYTES);
+    const { buffers } = this.#host;
+    const records = await this.#read(offset, READ_BYTES);
     const batch = records[0] && new BatchView(records[0]);
     const offsets = batch && { baseOffset: batch.baseOffset, lastOffset: batch.lastOffset };
     for (const buffer of records) buffers.release(buffer);
@@ -131,10 +140,10 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
         release();
         if (offset >= writer.logEndOffset(partition)) await this.write(() => []);
         try {
-          held = (await writer.read(partition, offset, READ_BYTES)).records;
+          held = await this.#read(offset, READ_BYTES);
         } catch {
           // The read may have failed because a later batch is corrupt.
-          held = (await writer.read(partition, offset, 1)).records;
+          held = await this.#read(offset, 1);
         }
         [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
       }

@@ -99,6 +99,24 @@ test('a client cannot schedule an unlimited number of messages by sending batche
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
 });
 
+test('cancellations under invented producer IDs leave room for other topics', async () => {
+  const broker = await start({ 'samsa.scheduler.max.messages': '400' });
+  await broker.createTopic('other');
+  const delayed = await broker.produce('jobs', Array(60).fill({ value: 'a', delayMs: HOUR_MS }));
+  for (const [at, { id }] of delayed.entries()) {
+    const record = { ...recordWith({ 'samsa-cancel': id!.split(':')[2]! }), value: null };
+    const batch = buildBatch([record], {
+      baseOffset: SCHEDULER_REQUEST_OFFSET,
+      producerId: 1000 + at,
+      producerEpoch: 0,
+      baseSequence: 0,
+    });
+    expect((await produce(broker, batch)).errorCode).toBe(ErrorCode.NONE);
+  }
+  expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 0 });
+  await broker.produce('other', { value: 'a', delayMs: HOUR_MS });
+});
+
 /** Sets up the queue `jobs` for a user whose ACLs cover only the queue's group and topic. */
 async function restrictedQueue(configs: Record<string, string> = {}) {
   const broker = await start({
