@@ -190,7 +190,10 @@ const decompressors = [
 /** The files that fetch records. Each must pass them on fetch by fetch, or charge what it keeps to a `ScanBudget`. */
 const fetchers = [
   'cli',
+  // Other kinds of `fetch`: replication, and the program that embeds the broker.
+  ...['broker/handlers/01-fetch-metadata.ts', 'broker/raft', 'broker/replication', 'embedded'],
   // One fetch per request, poll or page.
+  'broker/diagnostics/collectors/schemas.ts',
   'client/groups/group-consumer.ts',
   'client/groups/time-lag.ts',
   'client/local/local-client.ts',
@@ -198,13 +201,37 @@ const fetchers = [
   'client/schemas-topic.ts',
   'client/share/dead-letters.ts',
   'client/share/retry-backlog.ts',
-  'embedded/cluster/cluster-link.ts',
-  'services/http/rest-proxy/v2/consumer-instance.ts',
+  'client/share/share-consumer.ts',
+  // Their callers charge what they keep (`services/http/message-memory.ts`).
+  ...['newest-reader.ts', 'topic-reader.ts', 'rest-proxy/v2/consumer-instance.ts'].map(
+    (file) => `services/http/${file}`,
+  ),
+  // Runs before the broker is ready.
   'services/init/seed-records.ts',
   // A `ScanBudget`.
   'admin/copy/schemas.ts',
   'client/share/dead-letter-log.ts',
   'services/schema-registry/store/store.ts',
+];
+
+/**
+ * Parsing JSON takes 20 times its size and cannot pause, so all other files must use `parseRecordJson`, which limits the
+ * number of values (ADR 0149).
+ */
+const jsonParsers = [
+  'common/collections/untrusted-json.ts',
+  // Worker threads and sandboxes, or small messages.
+  ...['json-values.ts', 'search/searched-message.ts'].map((file) => `services/http/${file}`),
+  'services/schema-registry/formats',
+  // Requests, which have limits of their own.
+  ...['json-skeleton.ts', 'request-json.ts'].map((file) => `services/http/${file}`),
+  // What brokers, administrators or an identity provider wrote.
+  ...['protocol/broker-reports.ts', 'protocol/diagnostics.ts'],
+  ...['admin/mirror/definition.ts', 'common/platform/logging', 'common/storage/manifest.ts', 'client/oauth-token.ts'],
+  ...['balancing/stored-batch.ts', 'diagnostics/trace.ts', 'log/directories'].map((file) => `broker/${file}`),
+  ...['mirroring/coordinator.ts', 'raft/quorum-state.ts', 'security/sasl/oauth'].map((file) => `broker/${file}`),
+  // Code that runs in the user's own program.
+  ...['admin/backup', 'cli', 'client/queue/queue-message.ts'],
 ];
 
 /** Exports that only the listed folders and files may import as values. `*` stands for all exports of a module. */
@@ -219,6 +246,7 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
   ['src/client/partition-reader.ts', ['PartitionReader'], fetchers],
   ['src/client/schemas-topic.ts', ['readFrom'], fetchers],
   ['src/client/share/dead-letter-log.ts', ['readAt'], fetchers],
+  ['src/common/collections/untrusted-json.ts', ['parseUntrustedJson'], jsonParsers],
   // A client in a broker needs the ports that move decompression off the event loop, which `openClient` supplies.
   ['src/client/cluster.ts', ['Cluster'], ['client', 'cli', 'embedded/cluster', 'broker/peers/admin-client.ts']],
 ];
@@ -276,9 +304,19 @@ describe('layering', () => {
       export { Fetcher } from '../../client/fetch.ts';
       const lazy = () => import('../../client/schemas-topic.ts');
       batch.legacyMessages();
+      const values = (await client.fetch(wanted)).map(JSON.parse);
     `;
     const path = 'src/broker/mirroring/new.ts';
-    const names = ['records', 'decompress', 'node:zlib', 'Fetcher', 'readFrom', 'legacyMessages'];
+    const names = [
+      'records',
+      'decompress',
+      'node:zlib',
+      'Fetcher',
+      'readFrom',
+      'legacyMessages',
+      'fetch',
+      'JSON.parse',
+    ];
     expect(restrictedExportUses(path, planted)).toEqual(names.map((name) => `${path} uses ${name}`));
   });
 
@@ -485,6 +523,8 @@ function restrictedExportUses(path: string, source: string): string[] {
       .flatMap(([target, names]) => (names[0] === '*' ? target : names.filter((each) => each === (name ?? each)))),
   );
   if (!isIn(path, decompressors)) used.push(...(source.match(/(?<=\.)legacyMessages|(?<=Module\(')node:zlib/g) ?? []));
+  if (!isIn(path, fetchers)) used.push(...(source.match(/(?<=\.)fetch(?=\()/g) ?? []));
+  if (!isIn(path, jsonParsers)) used.push(...(source.match(/JSON\.parse(?!`)/g) ?? []));
   return used.map((name) => `${path} uses ${name}`);
 }
 

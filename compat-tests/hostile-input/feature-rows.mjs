@@ -4,8 +4,10 @@
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { buildBatch, errorName, messageNamed } from '../../dist/protocol/index.js';
 import { root } from '../../scripts/bootstrap.mjs';
 import { framed } from '../fairness/load.mjs';
@@ -17,6 +19,41 @@ const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('3600000') }];
 const zstd = (records) => buildBatch(records, { compression: 'zstd' });
 const recordOf = (fields) => ({ timestamp: Date.now(), key: null, value: null, ...fields });
+
+const authorization = (user) => `Basic ${btoa(`${user}:${password}`)}`;
+const http = ({ url }, user, method, path, body) =>
+  fetch(url + path, {
+    method,
+    headers: { authorization: authorization(user), ...(body && { 'content-type': 'application/json' }) },
+    body: body && JSON.stringify(body),
+  });
+
+/** Sends a request, and reads only the start of the response. A WebSocket grants 500 permits. */
+function stall({ url }, user, request) {
+  const { hostname, port, host } = new URL(url);
+  const isWebSocket = request.includes('/ws');
+  const upgrade = [
+    'Upgrade: websocket',
+    'Connection: Upgrade',
+    'Sec-WebSocket-Version: 13',
+    `Sec-WebSocket-Key: ${'A'.repeat(22)}==`,
+  ];
+  const head = [
+    `${request} HTTP/1.1`,
+    `Host: ${host}`,
+    `Authorization: ${authorization(user)}`,
+    ...(isWebSocket ? upgrade : []),
+  ];
+  const socket = connect(port, hostname).on('error', () => {});
+  socket.write(`${head.join('\r\n')}\r\n\r\n`);
+  return new Promise((resolve) => {
+    socket.once('data', (start) => {
+      const permit = Buffer.from('{"type":"permit","count":500}');
+      if (isWebSocket) socket.write(Buffer.concat([Buffer.from([0x81, 0x80 | permit.length, 0, 0, 0, 0]), permit]));
+      resolve({ socket: socket.pause(), status: Number(String(start.subarray(9, 12))) });
+    });
+  });
+}
 
 /** Runs the CLI, and resolves with its output whatever the exit code. */
 function samsa({ ports }, user, ...args) {
@@ -36,9 +73,9 @@ function samsa({ ports }, user, ...args) {
 
 export function featureRows(corpus) {
   /** Sends one request for each list of batches, and resolves with the error names, and `throttled` if it was. */
-  const produce = async ({ ports }, user, name, requests) => {
+  const produce = async ({ ports }, user, name, requests, index = 0) => {
     const frames = requests.map((batches) => {
-      const topicData = [{ name, partitionData: batches.map((records) => ({ index: 0, records })) }];
+      const topicData = [{ name, partitionData: batches.map((records) => ({ index, records })) }];
       return framed('Produce', 9, { acks: -1, timeoutMs: 60_000, topicData });
     });
     return (await exchange(ports.broker, user, frames)).flatMap((frame) => {
@@ -57,26 +94,93 @@ export function featureRows(corpus) {
   });
   const deadLetters = (name, expected, batches) =>
     row(`dead letters: ${name}`, expected, async (target, topic) => {
-      const call = (user, path, body) =>
-        fetch(`${target.url}/queues/${topic}/${path}`, {
-          headers: { authorization: `Basic ${btoa(`${user}:${password}`)}`, 'content-type': 'application/json' },
-          ...(body && { method: 'POST', body: JSON.stringify(body) }),
-        });
+      const call = (user, path, body) => http(target, user, body ? 'POST' : 'GET', `/queues/${topic}/${path}`, body);
       await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
       await samsa(target, users[1], 'topic', 'create', 'dlq.jobs.resolved');
       await produce(
         target,
         users[1],
         'dlq.jobs.resolved',
-        batches().map((batch) => [batch]),
+        batches(topic).map((batch) => [batch]),
       );
       return async (user) => {
         const response = await call(user, 'dead-letters');
         return [(await response.json()).error ?? response.status];
       };
     });
+  /** 60 clients ask for compressed records of 4 MB, whose JSON takes 24 MB, and do not read the responses. */
+  const stalled = (name, expected, requestOf) =>
+    row(`stalled readers: ${name}`, expected, async (target, topic) => {
+      await produce(target, users[1], topic, Array(20).fill([zstd([recordOf({ value: Buffer.alloc(4_000_000) })])]));
+      return async (user) => {
+        const readers = await Promise.all(times(60, (i) => stall(target, user, requestOf(topic, i))));
+        await sleep(10_000);
+        for (const { socket } of readers) socket.destroy();
+        return readers.map(({ status }) => status);
+      };
+    });
 
   return [
+    stalled('pages', 503, (topic) => `GET /consume?topic=${topic}`),
+    stalled('server-sent events', 200, (topic) => `GET /topics/${topic}/stream?offset=earliest`),
+    stalled('WebSocket consumers', 101, (topic) => `GET /topics/${topic}/consume/ws?offset=earliest`),
+    stalled('WebSocket workers', 101, (topic, i) => `GET /queues/q${i}/ws?topic=${topic}`),
+    stalled('HTTP workers', 503, (topic, i) => `POST /queues/q${i}/receive?topic=${topic}&max=20&wait=30000`),
+    row('queues: 700 MB of jobs that are never acknowledged', 503, async (target, topic) => {
+      const batch = zstd([recordOf({ value: Buffer.alloc(1_000_000, 'a') })]);
+      await produce(target, users[1], topic, Array(700).fill([batch]));
+      return async (user) => {
+        const statuses = [];
+        for (let i = 0; i < 150; i++) {
+          const response = await http(target, user, 'POST', `/queues/${topic}/receive?max=16&wait=3000`);
+          await response.arrayBuffer();
+          statuses.push(response.status);
+        }
+        return statuses;
+      };
+    }),
+    row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
+      const config = (subject, length) =>
+        recordOf({
+          key: Buffer.from(JSON.stringify({ keytype: 'CONFIG', subject })),
+          value: Buffer.from(JSON.stringify({ padding: Array(length).fill({}) })),
+        });
+      await http(target, users[1], 'PUT', '/config', { compatibility: 'FULL' });
+      const records = [config('large', 1_000_000), ...times(50, (i) => config(`s${i}`, 45_000))];
+      await produce(
+        target,
+        users[1],
+        '_schemas',
+        records.map((record) => [zstd([record])]),
+      );
+      return async (user) => {
+        const text = await (await http(target, user, 'GET', '/subjects')).text();
+        return [text.includes('more than 128 MiB') ? 'handled' : text.slice(0, 60)];
+      };
+    }),
+    row('delayed messages: 32 of 16 MB that are due together', 'delivered', async (target) => {
+      const configs = { 'max.message.bytes': String(16 * 1024 ** 2) };
+      await http(target, users[1], 'POST', '/topics', { name: 'large', partitions: 32, configs });
+      return async (user) => {
+        if (user !== users[1]) return ['not sent'];
+        const due = [{ key: 'samsa-deliver-at', value: Buffer.from(String(Date.now() + 30_000)) }];
+        const batch = zstd([recordOf({ value: Buffer.alloc(16_000_000), headers: due })]);
+        for (let index = 0; index < 32; index++) await produce(target, user, 'large', [[batch]], index);
+        const topics = [
+          { name: 'large', partitions: times(32, (partitionIndex) => ({ partitionIndex, timestamp: -1n })) },
+        ];
+        const isDelivered = async () =>
+          (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0].partitions.every(
+            ({ offset }) => offset > 0,
+          );
+        await until('the deliveries', isDelivered, 120_000);
+        return ['delivered'];
+      };
+    }),
+    deadLetters('4 MB of resolved ranges', 'MESSAGE_TOO_LARGE', (queue) => {
+      const key = Buffer.from(JSON.stringify({ queue, topicId: 'A'.repeat(22), partition: 0 }));
+      return [zstd([recordOf({ key, value: Buffer.from(JSON.stringify(Array(680_000).fill([0, 0]))) })])];
+    }),
     row('delayed messages: 60 batches that expand to 16 MB', 'MESSAGE_TOO_LARGE', (target, topic) => {
       const batches = Array(60).fill(corpus.expandingBatch({ headers }));
       return (user) => produce(target, user, topic, [batches]);

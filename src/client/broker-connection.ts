@@ -14,6 +14,7 @@ import type { Network } from '../common/platform/network/network.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { Random } from '../common/platform/random.ts';
 import type { Excerpt } from '../common/records/excerpt.ts';
+import type { UnpackingTurn } from '../common/records/unpacker.ts';
 import type { Address, ClientConfig, SaslCredentials } from './client-config.ts';
 import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
@@ -45,6 +46,8 @@ export interface ClientPorts {
   readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
   /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */
   readonly excerpt?: Excerpt;
+  /** Set if the client reads for a remote user, whose reads share the memory of a broker process. */
+  readonly unpackingTurn?: UnpackingTurn | undefined;
   /** Lets reads yield to the event loop periodically. Without a scheduler, they never yield. */
   readonly scheduler?: Scheduler;
   /**

@@ -7,7 +7,7 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
-import { Unpacker } from '../common/records/unpacker.ts';
+import { inTurn, Unpacker } from '../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -181,33 +181,37 @@ async function fetchFrom(
     const responses = response.responses.flatMap(({ topic, partitions }) =>
       partitions.map((each) => ({ name: partitionName({ topic, partition: each.partitionIndex }), each })),
     );
-    const unpacker = new Unpacker(cluster.ports, Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes));
-    const first = Math.max(
-      0,
-      responses.findIndex(({ name }) => name === passedOver.get(leader)),
-    );
-    passedOver.delete(leader);
-    const fetched = new Array<FetchedPartition>(responses.length);
-    for (let turn = 0; turn < responses.length; turn++) {
-      const at = (first + turn) % responses.length;
-      const { name, each } = responses[at]!;
-      const position = positions.get(name)!;
-      if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
-      try {
-        if (each.errorCode === ErrorCode.CORRUPT_MESSAGE) {
-          throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
+    const unpack = async (): Promise<FetchedPartition[]> => {
+      const unpacker = new Unpacker(cluster.ports, Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes));
+      const first = Math.max(
+        0,
+        responses.findIndex(({ name }) => name === passedOver.get(leader)),
+      );
+      passedOver.delete(leader);
+      const fetched = new Array<FetchedPartition>(responses.length);
+      for (let turn = 0; turn < responses.length; turn++) {
+        const at = (first + turn) % responses.length;
+        const { name, each } = responses[at]!;
+        const position = positions.get(name)!;
+        if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
+        try {
+          if (each.errorCode === ErrorCode.CORRUPT_MESSAGE) {
+            throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
+          }
+          throwIfFailed(each, `Fetch for ${name}`);
+          const onCorruption = (offset: number) => cluster.ports.onCorruption?.(leader, position, offset);
+          const records = intactPrefix(each.records ?? Buffer.alloc(0), position, onCorruption);
+          fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
+        } catch (failure) {
+          const error = requestError(failure);
+          if (error.error !== 'OFFSET_OUT_OF_RANGE') cluster.forgetLeader(position.topic, position.partition);
+          fetched[at] = withoutMessages(position, error);
         }
-        throwIfFailed(each, `Fetch for ${name}`);
-        const onCorruption = (offset: number) => cluster.ports.onCorruption?.(leader, position, offset);
-        const records = intactPrefix(each.records ?? Buffer.alloc(0), position, onCorruption);
-        fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
-      } catch (failure) {
-        const error = requestError(failure);
-        if (error.error !== 'OFFSET_OUT_OF_RANGE') cluster.forgetLeader(position.topic, position.partition);
-        fetched[at] = withoutMessages(position, error);
       }
-    }
-    return fetched;
+      return fetched;
+    };
+    const packed = responses.flatMap(({ each }) => each.records ?? []);
+    return await inTurn(cluster.ports.unpackingTurn, packed, unpack);
   } catch (failure) {
     signal?.throwIfAborted();
     const error = requestError(failure);

@@ -2,8 +2,9 @@
  * Writes to the schema registry's topic, a compacted topic with a single partition. Used by the registry and by
  * mirrors.
  */
-import { ErrorCode } from '../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import { countValues, MAX_RECORD_VALUES } from '../common/collections/untrusted-json.ts';
 import type { Cluster } from './cluster.ts';
 import { appendOnce } from './conditional-append.ts';
 import { throwIfFailed } from './errors.ts';
@@ -38,6 +39,9 @@ export async function appendAt(
   offset: number,
   records: readonly SchemaRecord[],
 ): Promise<boolean> {
+  // Readers would skip such a record.
+  if (records.some(({ value }) => countValues(value ?? '') > MAX_RECORD_VALUES))
+    throw new KafkaError('MESSAGE_TOO_LARGE', `a registry record can have at most ${MAX_RECORD_VALUES} JSON values`);
   const nowMs = cluster.ports.clock.now();
   const batch = records.map((record) => toRecord(record, nowMs));
   const baseOffset = await appendOnce(cluster, place, offset, batch);

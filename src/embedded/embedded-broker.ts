@@ -117,7 +117,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
 
   /** @internal */
   protected openClient(clientId: string): LocalClient {
-    return this.#broker.localClient({ clientId });
+    return this.#broker.localClient({ clientId, maxRecordBytes: Number.POSITIVE_INFINITY });
   }
 
   /** @internal */

@@ -128,7 +128,7 @@ export async function launch({
     ...ports,
   });
   try {
-    const client = broker.localClient({ clientId: ownClientId });
+    const client = broker.localClient({ clientId: ownClientId, maxRecordBytes: Number.POSITIVE_INFINITY });
     const initOptions = { clientId: ownClientId, listenerName: config.interBrokerListenerName };
     await init?.apply(broker, initOptions);
     await createMissingTopics(client, topics);

@@ -3,7 +3,7 @@
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
-import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { someOf } from './account.ts';
 import { areInConflict } from './schemas.ts';
 
@@ -133,8 +133,8 @@ function byKey(entries: readonly Entry[]): Map<string, Entry> {
 /** Parses a record. Returns nothing for a malformed one, which is not copied. */
 function entryOf(record: SchemaRecord): Entry[] {
   try {
-    const key = Object(parseUntrustedJson(record.key));
-    const value = Object(record.value && parseUntrustedJson(record.value));
+    const key = Object(parseRecordJson(record.key));
+    const value = Object(record.value && parseRecordJson(record.value));
     const subject = subjectOf(key.subject, '.');
     const context = QUALIFIED.exec(subject ?? '')?.[1] ?? '.';
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];

@@ -7,7 +7,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { existing, listOffsets } from '../../client/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
 import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
-import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
 
@@ -29,7 +29,7 @@ export class SchemaCollector {
   }
 
   add(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
-    this.#budget.spend([record]);
+    this.#budget.spendOnJson(record);
     const { key, value } = record;
     // The registry ignores longer keys too, because they collide in a map.
     if (key === null || key.length > MAX_KEY_LENGTH) return;
@@ -139,9 +139,9 @@ interface Schema {
  */
 function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
   try {
-    const { keytype, subject, version } = JSON.parse(key);
+    const { keytype, subject, version } = Object(parseRecordJson(key));
     if (keytype !== 'SCHEMA' || value === null) return undefined;
-    const { id, schemaType, schema, references } = Object(parseUntrustedJson(value));
+    const { id, schemaType, schema, references } = Object(parseRecordJson(value));
     const context = /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
     const content = JSON.stringify([schemaType ?? 'AVRO', schema, references ?? []]);
     return { subject, version, id: textKey(`${context}${id}`), content };

@@ -11,7 +11,7 @@ import {
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { type ConfigEntry, describeReport } from '../config/describe.ts';
 import { mayDoToCluster } from '../handlers/access/access.ts';
 import type { RequestContext } from '../handlers/request-context.ts';
@@ -91,7 +91,7 @@ async function resultOf(
 
 function parse(query: string): Readonly<Record<string, unknown>> {
   try {
-    return Object(parseUntrustedJson(query));
+    return Object(parseRecordJson(query));
   } catch (cause) {
     throw new KafkaError('INVALID_REQUEST', 'the diagnostics query is not JSON', { cause });
   }

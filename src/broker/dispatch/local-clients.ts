@@ -8,7 +8,7 @@ import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
-import type { Excerpt } from '../../common/records/excerpt.ts';
+import { type Excerpt, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import { ANONYMOUS, type Principal } from '../../common/security/principal.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { brokerHandlers } from '../handlers/table.ts';
@@ -17,7 +17,7 @@ import type { BrokerClient } from '../peers/broker-client.ts';
 import { servedApis } from './dispatcher.ts';
 import { introduce } from './request-context.ts';
 
-export interface LocalClientOptions {
+export interface LocalClientOptions extends Pick<ClientPorts, 'unpackingTurn'> {
   /** The client ID. Defaults to `samsa-local`. */
   readonly clientId?: string;
   /**
@@ -33,7 +33,7 @@ export interface LocalClientOptions {
   readonly clientPort?: number;
   /** The authenticated user. Default: ANONYMOUS. */
   readonly principal?: Principal;
-  /** The maximum size of a record extracted from a compressed batch. Default: no limit. */
+  /** The maximum size of a record extracted from a compressed batch. Default: 8 MiB. */
   readonly maxRecordBytes?: number;
 }
 
@@ -70,7 +70,7 @@ export class LocalClients {
   /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
   open(options: LocalClientOptions): LocalClient {
     const { serve, config, clock, random, network, tracing, excerpt, scheduler, brokerClient } = this.#options;
-    const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = Number.POSITIVE_INFINITY } = options;
+    const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = MAX_RECORD_BYTES } = options;
     // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
     const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
     const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
@@ -82,6 +82,7 @@ export class LocalClients {
       network,
       tracing,
       excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
+      unpackingTurn: options.unpackingTurn,
       scheduler,
       onCorruption: this.#options.onCorruption,
       throttles: this.throttles.of(user.principal.name).of(clientId),

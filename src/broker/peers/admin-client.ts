@@ -4,13 +4,12 @@
  */
 import { type ClientConfig, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
-import { type Excerpt, excerptsBy } from '../../common/records/excerpt.ts';
+import { type Excerpt, excerptsBy, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 
-/** The limits for what a server can make a broker hold. A mirror fetches at most 16 MiB, but always a whole batch. */
+/** The limit for what a server can make a broker hold. A mirror fetches at most 16 MiB, but always a whole batch. */
 const MAX_RESPONSE_BYTES = 64 * 1024 ** 2;
-const MAX_RECORD_BYTES = 8 * 1024 ** 2;
 
 /** Opens a Kafka client that runs in the broker. It decompresses in worker threads, and shares the event loop. */
 export function openClient(

@@ -2,6 +2,7 @@
  * Reads a queue's dead-letter topic, and the state that tracks which dead letters have been resolved, that is, retried
  * or discarded (ADR 0099). The functions in this module do not retry after transient errors.
  */
+
 import {
   ConfigResourceType,
   EARLIEST_TIMESTAMP,
@@ -11,6 +12,8 @@ import {
 import { DLQ_HEADER_PREFIX, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { keptCopy } from '../../common/collections/kept-copy.ts';
+import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
@@ -29,8 +32,12 @@ const CHUNK_MESSAGES = 500;
 /** Compaction keeps the topic of resolved dead letters far smaller than this. */
 const MAX_RESOLVED_BYTES = 64 * 1024 ** 2;
 const RESOLVED_READ_BYTES = 4 * 1024 ** 2;
+/** The limit for the state of one queue, which is parsed on the event loop. It includes that of earlier topics. */
+const MAX_STATE_BYTES = 1024 ** 2;
 /** How many earlier topics of the same name are considered as originals of the dead-letter topic. */
 const MAX_PREDECESSORS = 4;
+/** The limit for the state that is written for one topic: about 10,000 ranges. */
+const MAX_WRITTEN_BYTES = Math.floor(MAX_STATE_BYTES / (MAX_PREDECESSORS + 1));
 const SPAN_HEADER = 'samsa-dlq-span';
 const DELETE_ADVICE = 'If you delete that topic, resolved dead letters are listed again';
 
@@ -128,6 +135,11 @@ function partitionOfKey({ queue }: DeadLetterLog, key: string): number | undefin
 /** The timestamp of a partition's first record, and its largest timestamp. */
 type Span = readonly [firstMs: number, lastMs: number];
 
+/** Whether even the first record of a partition is newer than `timeMs`, as it is if the topic was recreated since. */
+export async function startsAfter(cluster: Cluster, place: TopicPartition, timeMs: number): Promise<boolean> {
+  return (await recordAt(cluster, place, 0)).timestamp > timeMs;
+}
+
 export async function spanOf(cluster: Cluster, { topic }: DeadLetterLog, partition: number): Promise<Span> {
   const place = { topic, partition };
   return [(await recordAt(cluster, place, 0)).timestamp, (await recordAt(cluster, place, MAX_TIMESTAMP)).timestamp];
@@ -139,10 +151,41 @@ async function recordAt(cluster: Cluster, place: TopicPartition, timestamp: numb
   return { offset: found.get(partitionName(place))!, timestamp: timestamps.get(partitionName(place))! };
 }
 
-/** Builds the record that stores the resolved offset ranges of one partition, replacing those stored before. */
-export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: readonly Range[], span: Span): Message {
+/**
+ * Builds the record that stores the resolved offset ranges of one partition, replacing those in `stored`. Throws
+ * POLICY_VIOLATION rather than let the state grow until it cannot be read.
+ */
+export function resolvedRecord(
+  log: DeadLetterLog,
+  stored: Offsets,
+  partition: number,
+  ranges: readonly Range[],
+  span: Span,
+): Message {
+  if (
+    ranges.length > stored[partition]!.length &&
+    JSON.stringify(stored.with(partition, ranges)).length > MAX_WRITTEN_BYTES
+  ) {
+    const fix = 'retry or discard the oldest ones first, or all of them';
+    throw new KafkaError(
+      'POLICY_VIOLATION',
+      `the resolved dead letters of queue ${log.queue} have too many gaps: ${fix}`,
+    );
+  }
   const headers = { [SPAN_HEADER]: span.join(' ') };
   return { partition: 0, key: keyOf(log, partition), value: JSON.stringify(ranges), headers };
+}
+
+/** What is kept of a state record. */
+interface State {
+  readonly value: Buffer | null;
+  readonly span: Span;
+}
+
+function stateOf(message: ConsumedMessage): State {
+  const [, firstMs = 0, lastMs = message.timestamp] =
+    /^(\d{1,15}) (\d{1,15})$/.exec(headerOf(message, SPAN_HEADER) ?? '') ?? [];
+  return { value: message.value && keptCopy(message.value), span: [Number(firstMs), Number(lastMs)] };
 }
 
 /**
@@ -150,17 +193,16 @@ export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: re
  * its original, whereas a recreated topic has only later ones, and so does a copy after its last copied record (ADR
  * 0131). An older state record has no span, but is newer than the dead letters that it covers.
  */
-async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: number, state: ConsumedMessage) {
-  const [, firstMs = 0, lastMs = state.timestamp] =
-    /^(\d{1,15}) (\d{1,15})$/.exec(headerOf(state, SPAN_HEADER) ?? '') ?? [];
+async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: number, state: State) {
+  const [firstMs, lastMs] = state.span;
   const place = { topic: log.topic, partition };
-  const { offset: start } = await recordAt(cluster, place, Number(firstMs));
+  const { offset: start } = await recordAt(cluster, place, firstMs);
   if (start < 0) return [];
-  const { offset: later } = await recordAt(cluster, place, Math.max(Number(lastMs), 0) + 1);
+  const { offset: later } = await recordAt(cluster, place, Math.max(lastMs, 0) + 1);
   const end = later < 0 ? log.bounds[partition]![1] : later;
   if (end <= start) return [];
   return without(
-    merged(parseRanges(state.value, state.topic)),
+    merged(parseRanges(state.value, resolvedTopicOf(log))),
     merged([
       [0, start],
       [end, Number.POSITIVE_INFINITY],
@@ -176,8 +218,8 @@ async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: 
 export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUpdate = false): Promise<Offsets> {
   const state = { topic: resolvedTopicOf(log), partition: 0 };
   // Keep only this queue's keys: anyone who may write to the topic chooses the others.
-  const values = new Map<string, Buffer | null>(log.bounds.map((_, partition) => [keyOf(log, partition), null]));
-  const others = log.bounds.map((): ConsumedMessage[] => []);
+  const kept = log.bounds.map(() => new Map<string, State>());
+  let keptBytes = 0;
   const budget = new ScanBudget(state.topic, MAX_RESOLVED_BYTES, DELETE_ADVICE);
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
@@ -191,21 +233,29 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
       for (const message of read.messages) {
         const key = String(message.key);
         const partition = partitionOfKey(log, key) ?? -1;
-        if (values.has(key)) values.set(key, message.value);
-        else if (others[partition] !== undefined) {
-          const kept = others[partition].filter((each) => String(each.key) !== key);
-          others[partition] = [...kept, message].slice(-MAX_PREDECESSORS);
+        const states = kept[partition];
+        if (states === undefined) continue;
+        const others = [...states.keys()].filter((each) => each !== key && each !== keyOf(log, partition));
+        const isFull = others.length === MAX_PREDECESSORS && key !== keyOf(log, partition);
+        const replaced = isFull ? others[0]! : key;
+        keptBytes += (message.value?.length ?? 0) - (states.get(replaced)?.value?.length ?? 0);
+        if (keptBytes > MAX_STATE_BYTES) {
+          const excess = `${state.topic} has more than 1 MiB of state for queue ${log.queue}`;
+          throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. ${DELETE_ADVICE}`);
         }
+        states.delete(replaced);
+        states.set(key, stateOf(message));
       }
       offset = read.nextOffset;
     }
   }
   const resolved: Range[][] = [];
-  for (const [partition, predecessors] of others.entries()) {
+  for (const [partition, states] of kept.entries()) {
     // The topic's own state includes what it has inherited.
-    const own = values.get(keyOf(log, partition));
+    const own = states.get(keyOf(log, partition))?.value;
+    states.delete(keyOf(log, partition));
     const inherited: Range[][] = [];
-    for (const each of own ? [] : predecessors) inherited.push(await inheritedRanges(cluster, log, partition, each));
+    for (const each of own ? [] : states.values()) inherited.push(await inheritedRanges(cluster, log, partition, each));
     resolved.push(own ? parseRanges(own, state.topic) : merged(inherited.flat()));
   }
   return resolved;
@@ -215,8 +265,8 @@ function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
   const isRange = (each: unknown) => Array.isArray(each) && each.length === 2 && each.every(Number.isSafeInteger);
   let cause: unknown;
   try {
-    const ranges = JSON.parse(value?.toString() ?? '[]');
-    if (ranges.every(isRange)) return ranges;
+    const ranges = parseRecordJson(value?.toString() ?? '[]');
+    if (Array.isArray(ranges) && ranges.every(isRange)) return ranges;
   } catch (failure) {
     cause = failure;
   }

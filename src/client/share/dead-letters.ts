@@ -25,6 +25,7 @@ import {
   resolvedRecord,
   resolvedTopicOf,
   spanOf,
+  startsAfter,
   unresolved,
 } from './dead-letter-log.ts';
 import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
@@ -265,14 +266,15 @@ class Resolution {
     const commit = () =>
       producer.run(this.#cluster, async (transaction) => {
         const log = this.#log;
-        const resolved = (await this.#cluster.retrying(() => readResolved(this.#cluster, log, true)))[partition]!;
+        const stored = await this.#cluster.retrying(() => readResolved(this.#cluster, log, true));
+        const resolved = stored[partition]!;
         const open = without(done, resolved);
         if (open.length === 0) return 0;
         const fresh = letters.filter(({ offset }) => contains(open, offset));
         // Treat offsets that have been deleted from the log as resolved, so that the ranges of old dead letters merge
         // into a single range.
         const deleted: Range = [0, log.bounds[partition]![0]];
-        const state = resolvedRecord(log, partition, merged([deleted, ...resolved, ...done]), span);
+        const state = resolvedRecord(log, stored, partition, merged([deleted, ...resolved, ...done]), span);
         await transaction.send(resolvedTopicOf(log), [state]);
         await transaction.send(
           retryTopicOf(log.queue),
@@ -379,7 +381,11 @@ class Originals {
     const original = messages.find(({ offset }) => offset === origin.offset);
     if (original === undefined || (!isReceived && !equal(original.key, letter.key))) return undefined;
     // The topic may have been recreated and hold a different message at that offset.
-    return !hasCopy(letter) || equal(original.value, letter.value) ? original : undefined;
+    if (hasCopy(letter)) return equal(original.value, letter.value) ? original : undefined;
+    // One newer record is not enough, because its producer's clock may be fast.
+    const isNewer =
+      original.timestamp > letter.timestamp && (await startsAfter(this.#cluster, origin, letter.timestamp));
+    return isNewer ? undefined : original;
   }
 
   /** Returns the message to redeliver, or the reason why it cannot be restored. */

@@ -50,6 +50,7 @@ export class Lock {
    */
   beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
   #releasing: Promise<Outcome> | undefined;
+  #renewing: Promise<void> | undefined;
   readonly #clock: Clock;
   readonly #send: LockOptions['send'];
   readonly #listeners: ((lostBecause: KafkaError | null) => void)[] = [];
@@ -102,9 +103,15 @@ export class Lock {
     this.#send(this, 'unused').catch(() => {});
   }
 
-  /** Extends the lock by a full `durationMs` (KIP-1222). Rejects with the same errors as `settle`. */
+  /**
+   * Extends the lock by a full `durationMs` (KIP-1222). Concurrent calls share one request. Rejects with the same errors
+   * as `settle`.
+   */
   renew(): Promise<void> {
-    return this.#send(this, 'renew');
+    this.#renewing ??= this.#send(this, 'renew').finally(() => {
+      this.#renewing = undefined;
+    });
+    return this.#renewing;
   }
 
   /** Invokes the listener once: with null when an outcome is confirmed, or with the reason the lock was lost. */
@@ -152,6 +159,7 @@ export class Lock {
     if (this.#lostBecause !== undefined) return;
     this.#lostBecause = lostBecause;
     this.#timer?.cancel();
+    this.beforeRelease = undefined;
     for (const listener of this.#listeners.splice(0)) listener(lostBecause);
   }
 }

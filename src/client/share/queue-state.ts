@@ -79,11 +79,14 @@ export interface QueueState extends QueueCounts {
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
-export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
+/**
+ * Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group.
+ * @param count counts the dead letters, which takes megabytes of memory
+ */
+export async function describeQueue(cluster: Cluster, groupId: string, count = countDeadLetters): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
-  const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
+  const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId, count)]);
   const retries = await retryLogOf(cluster, groupId, stored).catch(unknown);
   const topics = new Set([...stored.map(({ topic }) => topic), retryTopicOf(groupId)]);
   const unread = retries !== null && retries.stored === undefined ? [retries.partition] : [];
@@ -167,7 +170,7 @@ function unknown(failure: unknown): null {
   return null;
 }
 
-async function settingsOf(cluster: Cluster, name: string) {
+async function settingsOf(cluster: Cluster, name: string, count: typeof countDeadLetters) {
   const keys = [CONFIG_OF.lockMs, CONFIG_OF.deadLetterTopic, ...RETRY_POLICY_KEYS];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name }, { keys }).catch(unknown);
   const [lockMs, topic] = keys.map((key) => configs?.find((config) => config.name === key)?.value);
@@ -175,7 +178,7 @@ async function settingsOf(cluster: Cluster, name: string) {
     attempts: configs && retryPolicyOf(configs).attempts,
     lockMs: lockMs ? Number(lockMs) : null,
     deadLetterTopic: topic || null,
-    deadLetters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
+    deadLetters: topic ? await count(cluster, name).catch(unknown) : null,
   };
 }
 

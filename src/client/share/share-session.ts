@@ -14,7 +14,7 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopicId, partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import { Unpacker } from '../../common/records/unpacker.ts';
+import { inTurn, Unpacker } from '../../common/records/unpacker.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
@@ -31,6 +31,8 @@ const MAX_BYTES = 1024 * 1024;
  * can expand to a gigabyte.
  */
 const BUDGET_BYTES = 32 * 1024 * 1024;
+/** The limit in a broker process, which runs the sessions of many users. */
+const SHARED_BUDGET_BYTES = 4 * 1024 * 1024;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 
@@ -252,16 +254,30 @@ export class ShareSession {
       }
     }
     if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
-    return this.#unpack(Number.POSITIVE_INFINITY, errors);
+    const { unpackingTurn, clock } = this.#cluster.ports;
+    if (unpackingTurn === undefined) return this.#unpack(Number.POSITIVE_INFINITY, errors);
+    const unpack = () => this.#unpack(Number.POSITIVE_INFINITY, errors, SHARED_BUDGET_BYTES);
+    const fetched = await inTurn(
+      unpackingTurn,
+      this.#packed.map(({ batches }) => batches),
+      unpack,
+    ).catch((failure: unknown) => void requestError(failure));
+    // A broker keeps no batches for a later fetch, because nobody would be charged for them.
+    for (const { records } of this.#packed.splice(0)) for (const { lock } of records) lock.releaseUnused();
+    return fetched ?? sleep(clock, RETRY_MS).then(() => ({ deliveries: [], isEmpty: false, errors }));
   }
 
   /**
    * Extracts up to `maxRecords` records from the fetched batches, within the decompression budget. Appends failures to
    * `errors`.
    */
-  async #unpack(maxRecords: number, errors: [TopicIdPartition, KafkaError][]): Promise<ShareFetched> {
+  async #unpack(
+    maxRecords: number,
+    errors: [TopicIdPartition, KafkaError][],
+    budgetBytes = BUDGET_BYTES,
+  ): Promise<ShareFetched> {
     const isEmpty = this.#packed.length === 0;
-    const unpacker = new Unpacker(this.#cluster.ports, BUDGET_BYTES);
+    const unpacker = new Unpacker(this.#cluster.ports, budgetBytes);
     const deliveries: Delivery[] = [];
     for (const packed of this.#packed) {
       if (unpacker.isSpent || deliveries.length >= maxRecords) break;

@@ -15,6 +15,27 @@ export function parseUntrustedJson(text: string): unknown {
   return JSON.parse(text);
 }
 
+/** Parsing this many values takes up to 30 ms and 6 MB. Long strings, such as schemas, cost little. */
+export const MAX_RECORD_VALUES = 100_000;
+
+/**
+ * Parses a record's key or value, or a field of a Kafka request, on the event loop. Like `parseUntrustedJson`, but throws a `SyntaxError` for more
+ * than `MAX_RECORD_VALUES` values, because 2 KB of zstd can hold millions of them.
+ */
+export function parseRecordJson(text: string): unknown {
+  if (text.length > MAX_RECORD_VALUES && countValues(text) > MAX_RECORD_VALUES)
+    throw new SyntaxError(`the JSON has more than ${MAX_RECORD_VALUES} values`);
+  return parseUntrustedJson(text);
+}
+
+/** Estimates the number of values in any text as half its tokens. Stops counting above `MAX_RECORD_VALUES`. */
+export function countValues(text: string): number {
+  const scanner = new JsonScanner(text);
+  let tokens = 0;
+  while (tokens <= 2 * MAX_RECORD_VALUES && scanner.next() !== Token.END) tokens++;
+  return Math.ceil(tokens / 2);
+}
+
 /**
  * Throws `PropertyNameTooLong` if a property name, including its escapes, is too long. The text need not be valid JSON.
  * @returns whether a string value is longer than `MAX_KEY_LENGTH`

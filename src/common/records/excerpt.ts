@@ -21,6 +21,8 @@ const MAX_OBJECTS = 20_000;
 export const MAX_HEADERS = 10_000;
 /** The limit for a compressed message from before Kafka 0.11, whose inner messages are all decoded at once. */
 const MAX_LEGACY_BYTES = 16 * 1024 ** 2;
+/** The default `maxRecordBytes` of clients in a broker process. */
+export const MAX_RECORD_BYTES = 8 * 1024 ** 2;
 
 export interface ExcerptLimits {
   readonly fromOffset: number;

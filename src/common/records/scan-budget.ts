@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Record } from '../../../protocol/records/batch.ts';
+import { countValues } from '../collections/untrusted-json.ts';
 
 /** The bytes charged for each record or header object, which needs far more memory than its encoded form. */
 export const OBJECT_BYTES = 64;
@@ -19,6 +20,13 @@ export class ScanBudget {
     this.#topic = topic;
     this.#maxBytes = maxBytes;
     this.#advice = advice;
+  }
+
+  /** Like `spend`, for a record whose key and value will be parsed. Each JSON value counts as an object. */
+  spendOnJson(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
+    for (const part of [record.key, record.value])
+      this.#spentBytes += OBJECT_BYTES * countValues(part?.toString('latin1') ?? '');
+    this.spend([record]);
   }
 
   /** @throws MESSAGE_TOO_LARGE once the budget is exceeded */

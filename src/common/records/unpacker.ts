@@ -21,6 +21,31 @@ const HARMLESS_BYTES = 16 * 1024;
  */
 const MAX_TOO_LARGE = 4;
 
+/**
+ * Runs `work`, which decompresses a fetch response of `packedBytes`, once the reader's turn has come. Rejects with
+ * BROKER_NOT_AVAILABLE if too many responses are waiting.
+ */
+export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>) => Promise<T>;
+
+/** Runs `work`, which unpacks the given fetched batches. If any of them is compressed, waits for a turn first. */
+export function inTurn<T>(turn: UnpackingTurn | undefined, fetched: readonly Buffer[], work: () => Promise<T>) {
+  if (turn === undefined || !fetched.some(mayBeCompressed)) return work();
+  return turn(
+    fetched.reduce((sum, { length }) => sum + length, 0),
+    work,
+  );
+}
+
+function mayBeCompressed(bytes: Buffer): boolean {
+  try {
+    for (const batch of batches(bytes)) if (batch.compression !== 'none') return true;
+    return false;
+  } catch {
+    // The reader reports the damage when it reaches it.
+    return true;
+  }
+}
+
 interface UnpackerPorts {
   readonly excerpt?: Excerpt;
   readonly scheduler?: Scheduler;

@@ -1,4 +1,5 @@
 /** Encodes and decodes messages with schemas. The registry is loaded lazily by the first message that needs it. */
+
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -7,6 +8,7 @@ import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../schema-registry/wire.ts';
 import type { HttpContext } from './context.ts';
+import { keptBytes, NoMemory } from './message-memory.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
 /**
@@ -37,10 +39,15 @@ export function decoding(reader: MessageReader, request: FastifyRequest, context
       const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
       if (!messages.some(mayHaveSchema)) return messages;
+      const [memory, bytes] = [context.admitted(request), messages.reduce((sum, each) => sum + keptBytes(each), 0)];
+      if (!memory.grow(bytes)) {
+        reader.unread(messages);
+        throw new NoMemory();
+      }
       const decoded = await holdingShare(request, context, async () => {
         const { decodeMessages } = await import('../schema-registry/load.ts');
         return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
-      });
+      }).finally(() => memory.shrink(bytes));
       reader.unread(messages.slice(decoded.length));
       return decoded;
     },
@@ -86,8 +93,7 @@ export async function encoded(
       maxBytes: context.config.httpRequestMaxBytes,
       where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
       reserve(bytes) {
-        if (context.admitted(request).grow(bytes)) return;
-        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+        if (!context.admitted(request).grow(bytes)) throw new NoMemory();
       },
     });
   });

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { resolvedRecord } from '../../../src/client/share/dead-letter-log.ts';
 import { startBroker } from '../../../src/index.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
@@ -17,6 +18,42 @@ test('listing dead letters fails clearly if the topic of resolved letters expand
   const topicData = [{ name: 'dlq.jobs.resolved', partitionData: [{ index: 0, records }] }];
   for (let i = 0; i < 5; i++) await broker.client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
   await expect(jobs.deadLetters()).rejects.toThrow(/dlq.jobs.resolved has more than 64 MiB .* delete that topic/);
+});
+
+test("a queue's state of resolved letters is not parsed if it is too large", async () => {
+  const broker = await startBroker();
+  onTestFinished(() => broker.close());
+  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  await jobs.process(() => {}).ready();
+  await broker.createTopic('dlq.jobs.resolved');
+  for (const letter of 'AB') {
+    const key = JSON.stringify({ queue: 'jobs', topicId: letter.repeat(22), partition: 0 });
+    await broker.produce('dlq.jobs.resolved', { key, value: JSON.stringify(Array(100_000).fill([0, 0])) });
+  }
+  await expect(jobs.deadLetters()).rejects.toThrow(/dlq.jobs.resolved has more than 1 MiB .* delete that topic/);
+});
+
+test('the state of resolved letters cannot grow until it is unreadable, but can always shrink', () => {
+  const ranges = Array.from({ length: 20_000 }, (_, at) => [2 * at, 2 * at + 1] as const);
+  const write = (before: typeof ranges, after: typeof ranges) => () =>
+    resolvedRecord({ queue: 'jobs' } as never, [before], 0, after, [0, 0]);
+  expect(write(ranges.slice(1), ranges)).toThrow(/too many gaps/);
+  expect(write(ranges, ranges.slice(1))).not.toThrow();
+});
+
+test('a dead letter without a copy is not retried from a topic that was recreated', async () => {
+  const broker = await startBroker({ topics: { jobs: 1 } });
+  onTestFinished(() => broker.close());
+  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  const timestamp = broker.clock.now() - 1000;
+  await jobs.add('unrelated');
+  const worker = jobs.process(() => {});
+  await broker.waitForQueue('jobs', POLL_TIMEOUT_MS);
+  await worker.close();
+  const origin = { group: 'jobs', topic: 'jobs', partition: '0', offset: '0' };
+  const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
+  await broker.produce('dlq.jobs', { headers, timestamp });
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its message.* 0 retried/);
 });
 
 test.each([

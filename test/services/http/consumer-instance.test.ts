@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MessagePools } from '../../../src/services/http/message-memory.ts';
 import { ConsumerInstance } from '../../../src/services/http/rest-proxy/v2/consumer-instance.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { watchedClient } from '../../support/watched-client.ts';
@@ -12,10 +14,14 @@ test('a reassigned partition is consumed from its committed offset, even if the 
   const watched = watchedClient(client, (request) =>
     request === 'ListOffsetsRequest' ? Promise.resolve({ topics: [{ name: 't', partitions: [noLeader] }] }) : undefined,
   );
-  const instance = new ConsumerInstance(watched.cluster.apart(), {
-    ...{ groupId: 'g', instanceId: 'i', format: 'binary', offsetReset: 'earliest' },
-    ...{ autoCommit: false, requestTimeoutMs: 1000 },
-  });
+  const instance = new ConsumerInstance(
+    watched.cluster.apart(),
+    {
+      ...{ groupId: 'g', instanceId: 'i', format: 'binary', offsetReset: 'earliest' },
+      ...{ autoCommit: false, requestTimeoutMs: 1000 },
+    },
+    new MessagePools(0, new SystemClock()).open('t'),
+  );
   const partition = { topic: 't', partition: 0 };
   await instance.assign([partition]);
   expect(instance.assignment()).toMatchObject([{ offset: -1 }]);

@@ -315,7 +315,7 @@ test('requests rejected because of http.max.in.flight.bytes do not count as deli
   upload.destroy();
   await expect.poll(heldBytes).toBe(0);
   expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).body.messages).toMatchObject([
-    { deliveryCount: 2 },
+    { deliveryCount: 1 },
   ]);
 });
 

@@ -6,6 +6,8 @@ import { search } from '../../../src/services/http/search/search.ts';
 import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
+const memory = { grow: () => true, shrink() {} };
+
 /** A reader with an endless supply of messages that share one buffer. Each read takes `readMs`. */
 class EndlessReader implements MessageReader {
   readonly clock = new SimulatedClock();
@@ -55,7 +57,13 @@ function find(
     return run(task, { ...input, maxMs }, options);
   };
   const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, turn: 0 };
-  return search(reader, text, limits, { clock, slices: new Scheduler(clock).slices().begin(), sandbox, owner: 'a' });
+  return search(reader, text, limits, {
+    clock,
+    slices: new Scheduler(clock).slices().begin(),
+    sandbox,
+    owner: 'a',
+    memory,
+  });
 }
 
 test('a search stops after half a second by default, or after the wait time that the request specifies', async () => {
@@ -90,7 +98,7 @@ test('a search fails with an error if evaluating it against a single message tak
   reader.read = async () => [{ ...message, value: Buffer.from('a') }];
   const sandbox = new InlineSandbox();
   vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
-  const ports = { clock: reader.clock, slices: new Scheduler(reader.clock).slices(), sandbox, owner: 'a' };
+  const ports = { clock: reader.clock, slices: new Scheduler(reader.clock).slices(), sandbox, owner: 'a', memory };
   const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
   await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
 });

@@ -5,6 +5,7 @@ import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { HttpContext } from '../../../src/services/http/context.ts';
+import { MessagePools } from '../../../src/services/http/message-memory.ts';
 import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
 import type { TopicReader } from '../../../src/services/http/topic-reader.ts';
 import { WebSocketConsumer } from '../../../src/services/http/websocket/consumer.ts';
@@ -66,6 +67,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
       config: { httpStreamBufferBytes: 1, httpStreamHeartbeatMs: 1 },
       nextTurn: () => 0,
     } as HttpContext,
+    memory: new MessagePools(0, new SystemClock()).open('t'),
     signal: new AbortController().signal,
     keep: async () => true,
   });

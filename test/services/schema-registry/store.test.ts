@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { SchemaCollector } from '../../../src/admin/copy/schemas.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
@@ -55,6 +56,20 @@ describe('the _schemas topic', () => {
       ['{"keytype":"MODE","subject":"a","magic":0}', '{"subject":"a","mode":"READWRITE"}'],
       ['{"keytype":"DELETE_SUBJECT","subject":"a","magic":0}', '{"subject":"a","version":1}'],
     ]);
+  });
+
+  test('skips a record with too many JSON values, and never writes one', async () => {
+    const tags = Array.from({ length: 100_000 }, (_, at) => at.toString(36));
+    await load([['{"keytype":"CONFIG","magic":0}', JSON.stringify({ compatibilityLevel: 'FULL', tags })]]);
+    expect((await ask('GET /config')).body).toEqual({ compatibilityLevel: 'BACKWARD' });
+    const { body } = await ask('PUT /config', { defaultMetadata: { sensitive: tags } });
+    expect(body.message).toContain('at most 100000 JSON values');
+  });
+
+  test('is charged for its JSON values when it is copied', () => {
+    const collector = new SchemaCollector('_schemas');
+    const record = { key: Buffer.from('{}'), value: Buffer.from(JSON.stringify(Array(40_000).fill({}))), headers: [] };
+    expect(() => Array.from({ length: 20 }, () => collector.add(record))).toThrow('more than 64 MiB');
   });
 
   test('accepts a change that is larger than one fetch', async () => {

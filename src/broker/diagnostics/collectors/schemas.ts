@@ -1,5 +1,5 @@
 /** Keeps the subjects and IDs of the schema registry, by reading its topic. */
-import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import type { Evidence } from '../evidence.ts';
 import type { DiagnosticsPorts } from '../ports.ts';
 import { MAX_NAME_CHARS } from './recent.ts';
@@ -68,7 +68,7 @@ export class SchemaCollector {
 
 function fieldsOf(bytes: Buffer | null): Readonly<Record<string, unknown>> {
   try {
-    return Object(parseUntrustedJson(bytes?.toString() ?? 'null'));
+    return Object(parseRecordJson(bytes?.toString() ?? 'null'));
   } catch {
     // Registries skip records that are not JSON, too.
     return {};

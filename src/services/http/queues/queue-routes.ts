@@ -1,10 +1,13 @@
 /** Queue administration: state, settings and dead letters. */
+
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
+import { countDeadLetters, deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
+import { KeyedMutex } from '../../../common/async/mutex.ts';
 import type { HttpContext } from '../context.ts';
+import { NoMemory, reserve } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -38,13 +41,13 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
    * Reserves at most a quarter of `http.max.in.flight.bytes`, so that a low limit does not cause every request to be
    * rejected.
    */
-  const reserveMemory = (request: FastifyRequest): void => {
-    if (
-      context.admitted(request).grow(Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4)))
-    )
-      return;
-    throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+  const reserveMemory = (request: FastifyRequest): number => {
+    const bytes = Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4));
+    if (!context.admitted(request).grow(bytes)) throw new NoMemory();
+    return bytes;
   };
+  /** A client counts the dead letters of one queue at a time. Reserving memory instead would fail a busy console. */
+  const counts = new KeyedMutex();
 
   app.get<QueueRoute>(
     '/queues/:queue',
@@ -56,7 +59,9 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The queue', ...queueDetails } },
     }),
     (request): Promise<FromSchema<typeof queueDetails>> =>
-      describeQueue(context.clientOf(request).cluster, request.params.queue),
+      describeQueue(context.clientOf(request).cluster, request.params.queue, (...queue) =>
+        counts.run(context.poolClientOf(request), () => countDeadLetters(...queue)),
+      ),
   );
 
   app.post<QueueRoute & { Body: FromSchema<typeof queueSettings> }>(
@@ -87,9 +92,20 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
     }),
     async (request, reply) => {
-      reserveMemory(request);
+      const reservedBytes = reserveMemory(request);
       const { format, ...options } = request.query;
-      const { letters, next } = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
+      const page = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
+      const memory = context.admitted(request);
+      memory.shrink(reservedBytes);
+      const letters = page.letters.slice(
+        0,
+        reserve(
+          page.letters.map(({ message }) => message),
+          memory,
+        ).length,
+      );
+      if (letters.length === 0 && page.letters.length > 0) throw new NoMemory();
+      const next = letters.length < page.letters.length ? letters.at(-1)!.id : page.next;
       const body = await listAsJson(
         letters,
         ({ message, ...before }) => converted(messageText, { before, message, format }, context.executor),

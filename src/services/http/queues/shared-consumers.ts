@@ -5,7 +5,7 @@ import type { ReceiveOptions } from '../../../client/share/receivers.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import { messageBytes } from '../messages.ts';
+import { keptBytes, type MessageMemory, NoMemory, reserve, sentBytes } from '../message-memory.ts';
 import type { Admitted } from '../server/admission.ts';
 
 /**
@@ -18,8 +18,7 @@ const IDLE_MS = 10_000;
  * owns fewer consumers than there are free slots.
  */
 const MAX_CONSUMERS = 1000;
-/** Estimated ratio of JSON size to record size, allowing for property names and base64 overhead. */
-const JSON_FACTOR = 2;
+const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
 
 export interface Subscription {
   readonly groupId: string;
@@ -35,12 +34,14 @@ export interface Caller {
   /** The request's share of `http.max.in.flight.bytes`. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
   newClient(): LocalClient;
+  newMemory(): MessageMemory;
 }
 
 interface Kept {
   readonly consumer: ShareConsumer;
   readonly client: LocalClient;
   readonly holder: string;
+  readonly memory: MessageMemory;
   /** The number of in-flight requests and held locks. */
   uses: number;
   idle: Timer | undefined;
@@ -78,19 +79,25 @@ export class SharedConsumers {
     kept.idle?.cancel();
     kept.uses++;
     try {
-      // Releasing a record uses up a delivery attempt, so do not reacquire records until there is enough memory for
-      // them.
-      if (!caller.memory.grow(kept.neededBytes)) throw noMemory();
+      // Do not acquire the same records again until there is enough memory for them.
+      if (!kept.memory.hasRoom) throw new NoMemory(LOCKED_ADVICE);
+      if (!caller.memory.grow(kept.neededBytes)) throw new NoMemory();
       caller.memory.shrink(kept.neededBytes);
       kept.neededBytes = 0;
-      const deliveries = await kept.consumer.receive(options);
-      kept.uses += deliveries.length;
-      for (const { lock } of deliveries) lock.onEnd(release);
-      const bytes = JSON_FACTOR * deliveries.reduce((sum, { message }) => sum + messageBytes(message), 0);
-      if (deliveries.length === 0 || caller.memory.grow(bytes)) return deliveries;
-      kept.neededBytes = bytes;
-      await Promise.allSettled(deliveries.map(({ lock }) => lock.settle('release')));
-      throw noMemory();
+      const received = await kept.consumer.receive(options);
+      const held = holdLocked(received, kept.memory, keptBytes);
+      if (held.length === 0 && received.length > 0) throw new NoMemory(LOCKED_ADVICE);
+      for (const [at, { message }] of held.entries()) {
+        const bytes = sentBytes(message);
+        if (caller.memory.grow(bytes)) continue;
+        for (const { lock } of held.splice(at)) lock.releaseUnused();
+        if (at > 0) break;
+        kept.neededBytes = bytes;
+        throw new NoMemory();
+      }
+      kept.uses += held.length;
+      for (const { lock } of held) lock.onEnd(release);
+      return held;
     } finally {
       // If the consumer has stopped, discard it so that the next request creates a new one. The user's permissions may
       // have changed by then.
@@ -110,7 +117,7 @@ export class SharedConsumers {
     await Promise.all(this.#closing);
   }
 
-  #open(key: string, { holder, newClient }: Caller, subscription: Subscription): Kept {
+  #open(key: string, { holder, newClient, newMemory }: Caller, subscription: Subscription): Kept {
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
     if (held >= MAX_CONSUMERS - this.#kept.size) {
       const sentence = `queue limit reached: ${holder} is already receiving from ${held} different queues`;
@@ -121,6 +128,7 @@ export class SharedConsumers {
       consumer: new ShareConsumer(client.cluster, subscription),
       client,
       holder,
+      memory: newMemory(),
       uses: 0,
       idle: undefined,
       neededBytes: 0,
@@ -141,6 +149,19 @@ export class SharedConsumers {
   }
 }
 
-function noMemory(): KafkaError {
-  return new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+/**
+ * Returns the deliveries that fit in memory, and charges each until its lock ends, because a retry needs the message.
+ * The others are released without counting as an attempt.
+ */
+export function holdLocked(deliveries: readonly Delivery[], memory: MessageMemory, bytesOf = sentBytes): Delivery[] {
+  const reserved = reserve(
+    deliveries.map(({ message }) => message),
+    memory,
+    bytesOf,
+  );
+  for (const [at, { lock }] of deliveries.entries()) {
+    if (at < reserved.length) lock.onEnd(() => memory.shrink(reserved[at]!));
+    else lock.releaseUnused();
+  }
+  return deliveries.slice(0, reserved.length);
 }

@@ -8,13 +8,14 @@ import type { Delivery, Outcome, SettleOptions } from '../../../client/share/loc
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
+import type { MessageMemory } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
 import { Receipts } from './receipts.ts';
-import type { Subscription } from './shared-consumers.ts';
+import { holdLocked, type Subscription } from './shared-consumers.ts';
 
 /** The maximum number of messages per fetch, even if the worker has granted permits for more. */
 const MAX_MESSAGES_PER_FETCH = 500;
@@ -51,6 +52,7 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | '
   readonly subscription: Subscription;
   readonly format: ValueFormat;
   readonly nodeId: number;
+  readonly memory: MessageMemory;
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
 }
@@ -71,9 +73,8 @@ export class WebSocketWorker {
    * Resolves once the socket has closed and the worker has left its group. Rejects if the worker cannot join the group.
    */
   async serve(): Promise<void> {
-    const { socket, client, subscription, format, signal, executor, scheduler } = this.#options;
+    const { socket, client, subscription, signal, memory } = this.#options;
     const consumer = new ShareConsumer(client.cluster, subscription);
-    const { random } = client.cluster.ports;
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
     void ended.then(() => this.#wake());
     socket.on('message', (data: Buffer, isBinary) => this.#read(data, isBinary));
@@ -89,21 +90,31 @@ export class WebSocketWorker {
           });
           continue;
         }
-        const deliveries = await consumer.receive({ max: Math.min(this.#permits, MAX_MESSAGES_PER_FETCH), signal });
-        this.#permits -= deliveries.length;
-        let sent = Promise.resolve();
-        const deliver = async (each: Delivery): Promise<void> => {
-          const before = { type: 'message', ...this.#receipts.issue(each, '', random) };
-          sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
-        };
-        await mapInSlices(deliveries, deliver, scheduler);
-        // Frames are sent in order, so waiting for the last one provides backpressure: fetching pauses if the client
-        // stops reading.
-        await sent;
+        if (await memory.untilRoom(Number.POSITIVE_INFINITY, signal).catch(() => false)) await this.#deliver(consumer);
       }
     } finally {
       await consumer.close();
     }
+  }
+
+  /** Receives messages, and resolves once they have been sent. Fetching thus pauses if the client stops reading. */
+  #deliver(consumer: ShareConsumer): Promise<void> {
+    const { socket, client, format, signal, memory, executor, scheduler } = this.#options;
+    const sendAll = async (deliveries: readonly Delivery[]): Promise<void> => {
+      this.#permits -= deliveries.length;
+      let sent = Promise.resolve();
+      const deliver = async (each: Delivery): Promise<void> => {
+        const before = { type: 'message', ...this.#receipts.issue(each, '', client.cluster.ports.random) };
+        sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
+      };
+      await mapInSlices(deliveries, deliver, scheduler);
+      // Frames are sent in order.
+      await sent;
+    };
+    return consumer
+      .receive({ max: Math.min(this.#permits, MAX_MESSAGES_PER_FETCH), signal })
+      .then((received) => holdLocked(received, memory))
+      .then((held) => memory.sending(() => sendAll(held)));
   }
 
   #read(data: Buffer, isBinary: boolean): void {

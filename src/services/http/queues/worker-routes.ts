@@ -163,6 +163,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         executor,
         scheduler,
         nodeId: config.nodeId,
+        memory: context.newMemoryOf(request),
         signal: abortSignalOf(socket, stopping),
       };
       // Do not read frames until the topics have been looked up.
@@ -175,6 +176,8 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       } catch (failure) {
         socket.resume();
         endWith(socket, failure);
+      } finally {
+        options.memory.close();
       }
     },
   );
@@ -185,7 +188,14 @@ function callerOf(request: FastifyRequest, context: HttpContext): Caller {
   const address = javaAddress(request.socket.remoteAddress ?? '');
   const user = principalName(principal);
   const holder = context.poolClientOf(request);
-  return { user, address, holder, memory: context.admitted(request), newClient: () => context.newClientOf(request) };
+  return {
+    user,
+    address,
+    holder,
+    memory: context.admitted(request),
+    newClient: () => context.newClientOf(request),
+    newMemory: () => context.newMemoryOf(request),
+  };
 }
 
 /**

@@ -1,8 +1,7 @@
 import type { FastifyInstance } from 'fastify';
-import { KafkaError } from '../../../../protocol/errors.ts';
 import type { HttpContext } from '../context.ts';
+import { NoMemory, reserve } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
-import { messageBytes } from '../messages.ts';
 import { formatOffsets } from '../offset-vector.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
 import { documented } from '../open-api/schemas.ts';
@@ -10,9 +9,6 @@ import { type ConsumeQuery, openReader } from '../open-reader.ts';
 import { decoding } from '../schema-messages.ts';
 import { type Found, search } from '../search/search.ts';
 import { listAsJson } from '../sliced-json.ts';
-
-/** Estimated ratio of JSON size to record size, allowing for property names and base64 overhead. */
-const JSON_FACTOR = 2;
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
@@ -40,10 +36,9 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
       const { messages, searched }: Found =
         text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
-      const heldBytes = messages.reduce((sum, each) => sum + messageBytes(each), 0);
-      if (!memory.grow(heldBytes * JSON_FACTOR)) {
-        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
-      }
+      const fitting = reserve(messages, memory).length;
+      if (fitting === 0 && messages.length > 0) throw new NoMemory();
+      reader.unread(messages.splice(fitting));
       const more = await reader.hasMore();
       const { offsets } = reader;
       const next =

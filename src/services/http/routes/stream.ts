@@ -100,8 +100,11 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       const reader = await TopicReader.open(ports, request.params.name, from, request.query);
       const source = request.query.decode ? decoding(reader, request, context) : reader;
       const life = abortSignalOf(reply.raw, stopping);
+      life.throwIfAborted();
+      const memory = context.newMemoryOf(request);
+      life.addEventListener('abort', () => memory.close(), { once: true });
       const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
-        const messages = await source.read({
+        const { messages } = await memory.read(source, {
           maxMessages: MAX_MESSAGES_PER_READ,
           maxBytes: config.httpStreamBufferBytes,
           maxWaitMs,
@@ -121,24 +124,28 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       refuseTooMany(reader);
       // Do the first read before sending the headers, so that a failure can still be returned as a normal error
       // response.
-      let messages = await read(0);
+      const first = await read(0);
 
       reply.hijack();
       context.open.streams++;
       // Streams are long-lived, so they count against the connection limit instead of the in-flight limits.
-      context.admitted(request).release();
+      context.admitted(request).last();
       reply.raw.writeHead(200, {
         'content-type': `${EVENT_STREAM}; charset=utf-8`,
         'cache-control': 'no-cache, no-transform',
         'x-accel-buffering': 'no',
         connection: 'close',
       });
+      const send = async (messages: ConsumedMessage[]): Promise<void> => {
+        const texts = await mapInSlices(messages, textOf, context.scheduler);
+        for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
+        // An idle stream must not keep its last messages.
+        messages.length = 0;
+        memory.clear();
+      };
       try {
-        for (;;) {
-          const texts = await mapInSlices(messages, textOf, context.scheduler);
-          for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
-          messages = await read(config.httpStreamHeartbeatMs);
-        }
+        await send(first);
+        for (;;) await send(await read(config.httpStreamHeartbeatMs));
       } catch (failure) {
         if (!life.aborted) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(failure))}\n\n`);
       } finally {

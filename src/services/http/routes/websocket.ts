@@ -66,7 +66,14 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
       const { query } = request;
       const topic = request.params.name;
-      const options = { socket, format: query.format ?? 'text', context, signal: abortSignalOf(socket, stopping) };
+      const memory = context.newMemoryOf(request);
+      const options = {
+        socket,
+        format: query.format ?? 'text',
+        context,
+        memory,
+        signal: abortSignalOf(socket, stopping),
+      };
       // Do not read frames until the topic has been looked up.
       socket.pause();
       try {
@@ -85,6 +92,8 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       } catch (failure) {
         socket.resume();
         endWith(socket, failure);
+      } finally {
+        memory.close();
       }
     },
   );

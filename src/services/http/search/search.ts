@@ -2,10 +2,11 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/scheduler.ts';
-import { keptCopy } from '../../../common/collections/kept-copy.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
+import { detach, NoMemory } from '../message-memory.ts';
 import { messageBytes } from '../messages.ts';
+import type { Admitted } from '../server/admission.ts';
 import type { MessageReader, ReadLimits } from '../topic-reader.ts';
 import { batchFilterOf } from './filter.ts';
 import { matchMessages } from './search-task.ts';
@@ -30,7 +31,7 @@ const TASK_STRINGS = 10_000;
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
 export interface Found {
-  readonly messages: readonly ConsumedMessage[];
+  readonly messages: ConsumedMessage[];
   /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
 }
@@ -41,6 +42,7 @@ interface SearchPorts {
   readonly sandbox: Sandbox;
   /** The client that is charged for the sandbox time. */
   readonly owner: string;
+  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
 }
 
 /** Reads until enough messages match, the topic is exhausted, or a limit is reached. */
@@ -48,7 +50,7 @@ export async function search(
   reader: MessageReader,
   text: string,
   { maxMessages, maxBytes, maxWaitMs, ...limits }: ReadLimits,
-  { clock, slices, sandbox, owner }: SearchPorts,
+  { clock, slices, sandbox, owner, memory }: SearchPorts,
 ): Promise<Found> {
   const mayBeIn = batchFilterOf(text);
   const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
@@ -75,25 +77,34 @@ export async function search(
     // message to return, so the read would otherwise not end.
     return isOver() || mayBeIn(batches);
   };
+  let heldBytes = 0;
+  const finish = (): Found => {
+    memory.shrink(heldBytes);
+    return { messages: found, searched: searched + reader.leftOut };
+  };
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
     const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
+    memory.shrink(heldBytes);
+    heldBytes = piece.reduce((sum, each) => sum + messageBytes(each), foundBytes);
+    if (!memory.grow(heldBytes)) throw new NoMemory();
     for (let at = 0; at < piece.length; ) {
       for (const isMatch of await examine(piece.slice(at))) {
         const message = piece[at++]!;
         searched++;
         if (!isMatch) continue;
-        found.push(copyOf(message));
+        detach(message);
+        found.push(message);
         foundBytes += messageBytes(message);
         if (isFull()) break;
       }
       if (!isFull() && !isOver()) continue;
       reader.unread(piece.slice(at));
-      return { messages: found, searched: searched + reader.leftOut };
+      return finish();
     }
   } while (!isOver());
-  return { messages: found, searched: searched + reader.leftOut };
+  return finish();
 }
 
 /**
@@ -115,14 +126,4 @@ function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined):
   const where = first === undefined ? '' : ` at or after message ${first.partition}:${first.offset}`;
   const message = `the search is too expensive${where}: ${cause.message}; use a simpler regular expression`;
   return new KafkaError('INVALID_REQUEST', message, { cause });
-}
-
-/** Copies a message, so that it does not retain the buffer of the whole fetch. */
-function copyOf({ key, value, headers, ...rest }: ConsumedMessage): ConsumedMessage {
-  return {
-    ...rest,
-    key: key && keptCopy(key),
-    value: value && keptCopy(value),
-    headers: headers.map((header) => ({ key: header.key, value: header.value && keptCopy(header.value) })),
-  };
 }

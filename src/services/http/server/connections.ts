@@ -2,7 +2,10 @@ import type { FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import type { BrokerFacade } from '../../../broker/node/facade.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { poolClient } from '../../../common/collections/fair-pool.ts';
+import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';
+import type { MessagePools } from '../message-memory.ts';
 import { MAX_UNFINISHED } from './pipelined.ts';
 
 type Socket = FastifyRequest['socket'];
@@ -13,19 +16,26 @@ type Socket = FastifyRequest['socket'];
  */
 const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
+/** See `HttpContext.poolClientOf`. */
+export function poolClientAt(remoteAddress: string, principal: Principal): string {
+  return poolClient(principalName(principal), networkOf(javaAddress(remoteAddress)));
+}
+
 /** Manages the in-process Kafka clients that serve HTTP requests. Each connection has one client per user. */
 export class Connections {
   readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
   /** Each connection's clients, keyed by principal. */
   readonly #clients = new WeakMap<Socket, LRUCache<string, LocalClient>>();
   readonly #maxRecordBytes: number;
+  readonly #pools: MessagePools;
   readonly #outliving = new Set<LocalClient>();
 
   /**
    * @param maxRecordBytes the size of the largest record that may be consumed (`http.consume.max.record.bytes`). A
    * limit is needed because serializing a record to JSON blocks the event loop.
    */
-  constructor(broker: Pick<BrokerFacade, 'localClient'> | undefined, maxRecordBytes: number) {
+  constructor(broker: Pick<BrokerFacade, 'localClient'> | undefined, maxRecordBytes: number, pools: MessagePools) {
+    this.#pools = pools;
     this.#maxRecordBytes = maxRecordBytes;
     this.#broker = broker;
   }
@@ -48,7 +58,8 @@ export class Connections {
   /** Creates a local client, which the caller must close. Not available on controller-only nodes. */
   open({ remoteAddress = '127.0.0.1', remotePort = 0 }: Socket, principal: Principal): LocalClient {
     const client = { clientId: 'http', clientHost: remoteAddress, clientPort: remotePort };
-    return this.#broker!.localClient({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });
+    const unpackingTurn = this.#pools.turnOf(poolClientAt(remoteAddress, principal));
+    return this.#broker!.localClient({ ...client, principal, unpackingTurn, maxRecordBytes: this.#maxRecordBytes });
   }
 
   clientOf(socket: Socket, principal: Principal): LocalClient {

@@ -8,20 +8,18 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
-import { poolClient } from '../../../common/collections/fair-pool.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
-import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
 import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
 import type { Tracing } from '../../../common/platform/tracing.ts';
-import { principalName } from '../../../common/security/principal.ts';
 import type { SchemaRegistry } from '../../schema-registry/registry.ts';
 import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotence } from '../idempotence.ts';
+import { MessagePools } from '../message-memory.ts';
 import { History } from '../observability/history.ts';
 import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
@@ -31,7 +29,7 @@ import { Admission, type Admitted } from './admission.ts';
 import { httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
 import { ConnectionSlots } from './connection-slots.ts';
-import { Connections } from './connections.ts';
+import { Connections, poolClientAt } from './connections.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
 
@@ -109,16 +107,14 @@ export class HttpServer {
     setMaxListeners(0, stopping.signal);
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
-    const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
+    const pools = new MessagePools(config.httpMaxInFlightBytes, clock);
+    const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes, pools);
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
     const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
     const poolClientOf = (request: FastifyRequest): string =>
-      poolClient(
-        principalName(authentication.loginOf(request).principal),
-        networkOf(javaAddress(request.socket.remoteAddress ?? '')),
-      );
+      poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
     const admitted = new WeakMap<FastifyRequest, Admitted>();
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
@@ -156,6 +152,7 @@ export class HttpServer {
         return share;
       },
       admitted: (request) => admitted.get(request)!,
+      newMemoryOf: (request) => pools.open(poolClientOf(request)),
       ...accessChecks(broker, (request) => authentication.loginOf(request)),
       schemaRegistry() {
         registry ??= import('../../schema-registry/load.ts').then(

@@ -1,8 +1,8 @@
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
+import type { MessageMemory } from '../message-memory.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import type { TopicReader } from '../topic-reader.ts';
 import {
@@ -27,6 +27,8 @@ export interface ConsumerOptions {
   /** Whether the client acknowledges messages. */
   readonly acknowledges: boolean;
   readonly context: HttpContext;
+  /** Each message is charged until it has been sent and, if the client acknowledges messages, acknowledged. */
+  readonly memory: MessageMemory;
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
   /**
@@ -47,7 +49,7 @@ export class WebSocketConsumer {
   #reader: TopicReader | undefined;
   /** The offset after the last delivered message in each partition. */
   #delivered = new Map<number, number>();
-  readonly #unacknowledged = new Unacknowledged();
+  readonly #unacknowledged = new Unacknowledged((bytes) => this.#options.memory.shrink(bytes));
   #permits = 0;
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());
@@ -122,40 +124,45 @@ export class WebSocketConsumer {
   }
 
   async #step(): Promise<void> {
-    const { clock } = this.#options.context;
+    const { context, memory } = this.#options;
     const reader = this.#reader;
     if (reader === undefined || this.#permits === 0) return this.#pause();
-    const nowMs = clock.monotonic();
+    const nowMs = context.clock.monotonic();
     const due = this.#unacknowledged.due(nowMs, Math.min(this.#permits, MAX_MESSAGES_PER_READ));
     if (due.length > 0) {
-      const frames = await this.#framesOf(due);
-      // If the assignment has changed, deliver nothing now; the next iteration picks up the messages that still need to
-      // be redelivered.
-      return reader === this.#reader ? this.#deliver(due, frames) : undefined;
+      return memory.sending(async () => {
+        const frames = await this.#framesOf(due);
+        // If the assignment has changed, deliver nothing now; the next iteration picks up the messages that still need to
+        // be redelivered.
+        if (reader === this.#reader) await this.#deliver(due, frames);
+      });
     }
     const untilDueMs = this.#unacknowledged.nextDueMs - nowMs;
     const capacity = Math.min(this.#permits, MAX_MESSAGES_PER_READ, this.#unacknowledged.capacity);
     if (capacity <= 0) return this.#pause(untilDueMs);
-    const messages = await this.#read(reader, capacity, untilDueMs);
-    if (messages === null) return;
-    const deliveries = messages.map((message) => ({ message, redelivery: 0 }));
-    const frames = await this.#framesOf(deliveries);
-    // The assignment changed during the read, so discard the messages. The new reader reads them again for the
-    // partitions that are still assigned.
-    if (reader !== this.#reader) return;
-    const delivered = this.#deliver(deliveries, frames);
-    // Also advance past offsets that hold no messages.
-    for (const [partition, offset] of reader.offsets) this.#delivered.set(partition, offset);
-    await delivered;
+    const read = await this.#read(reader, capacity, untilDueMs);
+    if (read === null) return;
+    return memory.sending(async () => {
+      const deliveries = read.messages.map((message) => ({ message, redelivery: 0 }));
+      const frames = await this.#framesOf(deliveries);
+      if (reader !== this.#reader || !this.#options.acknowledges) for (const bytes of read.bytes) memory.shrink(bytes);
+      // The assignment changed during the read, so discard the messages. The new reader reads them again for the
+      // partitions that are still assigned.
+      if (reader !== this.#reader) return;
+      const delivered = this.#deliver(deliveries, frames, read.bytes);
+      // Also advance past offsets that hold no messages.
+      for (const [partition, offset] of reader.offsets) this.#delivered.set(partition, offset);
+      await delivered;
+    });
   }
 
   /** Reads the next messages. Returns null if the read was interrupted. */
-  async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number): Promise<ConsumedMessage[] | null> {
+  async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number) {
     const { config, nextTurn } = this.#options.context;
     const interrupted = new AbortController();
     this.#interrupt = () => interrupted.abort();
     try {
-      return await reader.read({
+      return await this.#options.memory.read(reader, {
         maxMessages,
         maxBytes: config.httpStreamBufferBytes,
         maxWaitMs: Math.min(config.httpStreamHeartbeatMs, maxWaitMs),
@@ -186,13 +193,17 @@ export class WebSocketConsumer {
   }
 
   /** Resolves once all frames have been written to the socket. */
-  #deliver(deliveries: readonly Delivery[], frames: readonly string[]): Promise<void> {
+  #deliver(
+    deliveries: readonly Delivery[],
+    frames: readonly string[],
+    reserved: readonly number[] = [],
+  ): Promise<void> {
     const { acknowledges } = this.#options;
     let sent = Promise.resolve();
     for (const [at, { message, redelivery }] of deliveries.entries()) {
       sent = this.send(frames[at]!);
       this.#permits--;
-      if (acknowledges) this.#unacknowledged.deliver(message);
+      if (acknowledges) this.#unacknowledged.deliver(message, reserved[at] ?? 0);
       if (redelivery === 0) this.#delivered.set(message.partition, message.offset + 1);
     }
     // Frames are sent in order, so it is enough to wait for the last one. Waiting applies backpressure if the client

@@ -13,6 +13,7 @@ const MAX_DELAY_MS = 10_000;
 
 interface Entry extends Delivery {
   redelivery: number;
+  readonly reservedBytes: number;
   /** The time at which the message is due for redelivery, or null while it is awaiting an acknowledgement. */
   dueMs: number | null;
 }
@@ -24,18 +25,24 @@ interface Entry extends Delivery {
 export class Unacknowledged {
   readonly #entries = new Map<string, Entry>();
   readonly #refused = new Set<Entry>();
+  readonly #release: (reservedBytes: number) => void;
   #bytes = 0;
+
+  /** @param release called for each message that is no longer kept */
+  constructor(release: (reservedBytes: number) => void) {
+    this.#release = release;
+  }
 
   /** How many more messages may be delivered. */
   get capacity(): number {
     return this.#bytes >= MAX_BYTES ? 0 : MAX_MESSAGES - this.#entries.size;
   }
 
-  deliver(message: ConsumedMessage): void {
+  deliver(message: ConsumedMessage, reservedBytes: number): void {
     const id = idOf(message);
     const entry = this.#entries.get(id);
     if (entry === undefined) {
-      this.#entries.set(id, { message, redelivery: 0, dueMs: null });
+      this.#entries.set(id, { message, redelivery: 0, reservedBytes, dueMs: null });
       this.#bytes += messageBytes(message);
     } else {
       entry.dueMs = null;
@@ -47,9 +54,15 @@ export class Unacknowledged {
   acknowledge(id: string): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;
-    this.#entries.delete(id);
-    this.#bytes -= messageBytes(entry.message);
+    this.#delete(id, entry);
     return true;
+  }
+
+  #delete(id: string, entry: Entry): void {
+    this.#entries.delete(id);
+    this.#refused.delete(entry);
+    this.#bytes -= messageBytes(entry.message);
+    this.#release(entry.reservedBytes);
   }
 
   /** Schedules the message for redelivery. Returns false if it is not in flight. */
@@ -64,12 +77,7 @@ export class Unacknowledged {
 
   /** Drops the messages of revoked partitions. */
   forget(partitions: ReadonlySet<number>): void {
-    for (const [id, entry] of this.#entries) {
-      if (!partitions.has(entry.message.partition)) continue;
-      this.#entries.delete(id);
-      this.#refused.delete(entry);
-      this.#bytes -= messageBytes(entry.message);
-    }
+    for (const [id, entry] of this.#entries) if (partitions.has(entry.message.partition)) this.#delete(id, entry);
   }
 
   /** Up to `max` messages that are due for redelivery. */

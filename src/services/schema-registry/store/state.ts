@@ -3,7 +3,7 @@
  */
 
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
-import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
 import { isObject, type JsonObject } from '../json-objects.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
@@ -167,7 +167,7 @@ export class RegistryState {
    * @param scope a subject name, or a context name in the form used for the keys of `configs`
    */
   subjectsIn(scope: string): string[] {
-    return this.subjects().filter(scopeMatcher(scope));
+    return [...this.#subjects.keys()].filter(scopeMatcher(scope)).sort();
   }
 
   #put(stored: SchemaVersion): void {
@@ -225,7 +225,7 @@ class Index<T> {
 
 function parseObject(text: string): JsonObject | undefined {
   try {
-    const value: unknown = parseUntrustedJson(text);
+    const value: unknown = parseRecordJson(text);
     // This call serves only as a check: it throws if the value is nested too deeply to be serialized in a response.
     JSON.stringify(value);
     return isObject(value) ? value : undefined;

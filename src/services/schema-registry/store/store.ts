@@ -31,12 +31,14 @@ export interface Decision<T> {
 
 /** Every broker holds the registry in memory, and whoever may register schemas can also produce to its topic. */
 const MAX_TOPIC_BYTES = 128 * 1024 ** 2;
+/** This many records are applied without a pause, so that an ordinary change is never seen in part. */
+const ATOMIC_RECORDS = 8;
 
 interface Copy {
   readonly topicId: string;
   readonly state: RegistryState;
   readonly budget: ScanBudget;
-  /** The next offset to read from the topic. It is always the start of a record batch. */
+  /** The next offset to read from the topic. */
   offset: number;
   /** Whether the topic has already been verified to be compacted. */
   isChecked: boolean;
@@ -183,8 +185,16 @@ export class SchemaStore {
     // A concurrent caller has already applied these records.
     if (copy.offset !== offset) return true;
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
-    copy.budget.spend(messages);
-    for (const { key, value, timestamp } of messages) {
+    const slices = this.#scheduler.slices().begin();
+    for (const [at, message] of messages.entries()) {
+      // One record can take milliseconds, because a deletion visits many subjects or versions.
+      if (at >= ATOMIC_RECORDS && slices.isOver) {
+        copy.offset = message.offset;
+        await slices.pause();
+        if (copy.offset !== message.offset) return true;
+      }
+      copy.budget.spendOnJson(message);
+      const { key, value, timestamp } = message;
       if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null }, timestamp);
     }
     copy.offset = nextOffset;

@@ -9,6 +9,7 @@ import type { ConsumedMessage } from '../../../../client/messages.ts';
 import { existing, listOffsets } from '../../../../client/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../../../client/partition-reader.ts';
 import { Mutex } from '../../../../common/async/mutex.ts';
+import { keptBytes, type MessageMemory, NoMemory, reserve } from '../../message-memory.ts';
 import { RestError } from '../rest-error.ts';
 import type { Format } from './formats.ts';
 import { RestCode } from './rest-error.ts';
@@ -42,9 +43,11 @@ export class ConsumerInstance {
   #reader: PartitionReader | undefined;
   /** Messages that were fetched but did not fit in the last response. */
   #left: ConsumedMessage[] = [];
+  readonly #memory: MessageMemory;
   readonly #mutex = new Mutex();
 
-  constructor(cluster: Cluster, settings: InstanceSettings) {
+  constructor(cluster: Cluster, settings: InstanceSettings, memory: MessageMemory) {
+    this.#memory = memory;
     this.#cluster = cluster;
     this.settings = settings;
   }
@@ -101,7 +104,7 @@ export class ConsumerInstance {
         }),
       );
       await reader.locate();
-      this.#left = [];
+      this.#drop(() => true);
       this.#reader = reader;
     });
   }
@@ -124,14 +127,28 @@ export class ConsumerInstance {
       const { clock } = this.#cluster.ports;
       const endMs = clock.monotonic() + timeoutMs;
       while (this.#left.length === 0 && !signal.aborted) {
-        this.#left = (await this.#poll()).flatMap(({ messages }) => messages);
+        await this.#fill();
         if (clock.monotonic() >= endMs) break;
       }
       const taken = signal.aborted ? [] : await this.#first(maxBytes, shown);
       if (signal.aborted) return [];
-      this.#left.splice(0, taken.length);
+      this.#drop((_, at) => at < taken.length);
       return taken;
     });
+  }
+
+  /** Polls, and keeps the messages that fit in memory. The others are fetched again later. */
+  async #fill(): Promise<void> {
+    const messages = (await this.#poll()).flatMap((batch) => batch.messages);
+    const rest = messages.splice(reserve(messages, this.#memory, keptBytes).length);
+    this.#left = messages;
+    for (const message of rest.toReversed()) (this.#member ?? this.#reader)?.seek(message, message.offset);
+    if (messages.length === 0 && rest.length > 0) throw new NoMemory();
+  }
+
+  #drop(isDropped: (message: ConsumedMessage, at: number) => boolean): void {
+    for (const message of this.#left.filter(isDropped)) this.#memory.shrink(keptBytes(message));
+    this.#left = this.#left.filter((message, at) => !isDropped(message, at));
   }
 
   async #first<T>(maxBytes: number, shown: (message: ConsumedMessage) => T | Promise<T>): Promise<T[]> {
@@ -219,7 +236,7 @@ export class ConsumerInstance {
     for (const each of offsets) {
       this.#member?.seek(each, each.offset);
       this.#reader?.seek(each, each.offset);
-      this.#left = this.#left.filter((message) => partitionName(message) !== partitionName(each));
+      this.#drop((message) => partitionName(message) === partitionName(each));
     }
   }
 
@@ -231,7 +248,7 @@ export class ConsumerInstance {
 
   #seekBack(): void {
     this.#seek(this.#consumedPositions());
-    this.#left = [];
+    this.#drop(() => true);
   }
 }
 

@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../../../../common/platform/clock.ts';
 import type { Random } from '../../../../common/platform/random.ts';
 import { principalName } from '../../../../common/security/principal.ts';
 import type { Login } from '../../../../common/security/sasl-mechanism.ts';
+import type { MessageMemory } from '../../message-memory.ts';
 import { RestError } from '../rest-error.ts';
 import { ConsumerInstance, type InstanceSettings } from './consumer-instance.ts';
 import { RestCode } from './rest-error.ts';
@@ -57,7 +58,7 @@ export class ConsumerInstances {
    */
   create(
     client: LocalClient,
-    { login, holder }: { readonly login: Login; readonly holder: string },
+    { login, holder, memory }: { readonly login: Login; readonly holder: string; readonly memory: MessageMemory },
     settings: Omit<InstanceSettings, 'instanceId'> & { readonly name: string | undefined },
   ) {
     const { name, ...rest } = settings;
@@ -74,7 +75,7 @@ export class ConsumerInstances {
       const sentence = `too many consumer instances: ${this.#kept.size} in total, ${held} owned by ${holder}; delete some`;
       throw new RestError(RestCode.TOO_MANY_INSTANCES, sentence);
     }
-    const instance = new ConsumerInstance(client.cluster.apart(this.#ports), { ...rest, instanceId });
+    const instance = new ConsumerInstance(client.cluster.apart(this.#ports), { ...rest, instanceId }, memory);
     const kept: Kept = { instance, client, holder, login, endsMs: this.#idleEndMs(), timer: undefined };
     this.#kept.set(key, kept);
     this.#watch(key, kept);

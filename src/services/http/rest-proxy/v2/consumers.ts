@@ -6,6 +6,7 @@ import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import { PatternError, type PatternMatcher, patternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import type { HttpContext } from '../../context.ts';
+import { NoMemory, sentBytes } from '../../message-memory.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
 import { parseRequestJson } from '../../request-json.ts';
@@ -54,7 +55,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     const client = context.newClientOf(request);
     try {
       const login = context.loginOf(request);
-      const owner = { login, holder: context.poolClientOf(request) };
+      const owner = { login, holder: context.poolClientOf(request), memory: context.newMemoryOf(request) };
       const { settings } = instances.create(client, owner, { groupId: group, ...settingsIn(request.body) });
       const base = `${request.protocol}://${request.host}/consumers/${encodeURIComponent(group)}`;
       const { instanceId } = settings;
@@ -150,6 +151,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       const slices = context.scheduler.slices().begin();
       const records = await instance.read(limits, async (message) => {
         if (slices.isOver) await slices.pause();
+        if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
         const { text, notJson } = await converted(recordText, { message, format }, context.executor);
         if (text !== undefined) return text;
         const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;

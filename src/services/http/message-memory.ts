@@ -1,0 +1,200 @@
+/**
+ * Charges the messages that the HTTP server holds to the client that they are for (ADR 0149). A record of 200 compressed
+ * bytes can take 4 MB once it is read, and six times as much as JSON, for as long as the client does not read it.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { ConsumedMessage } from '../../client/messages.ts';
+import { KeyedMutex } from '../../common/async/mutex.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import { FairPool } from '../../common/collections/fair-pool.ts';
+import { keptCopy } from '../../common/collections/kept-copy.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { UnpackingTurn } from '../../common/records/unpacker.ts';
+import { messageBytes } from './messages.ts';
+import type { Admitted } from './server/admission.ts';
+import type { MessageReader, ReadLimits } from './topic-reader.ts';
+
+/** The minimum size of each pool, so that a low `http.max.in.flight.bytes` does not stall streams. */
+const MIN_POOL_BYTES = 64 * 1024 ** 2;
+/** Each holder has this much outside the pool, so that stalled streams cannot hold up small messages. */
+const OWN_BYTES = 32 * 1024;
+/** The memory of a message apart from its content: its objects, and its JSON property names. */
+const MESSAGE_BYTES = 512;
+const MAX_CONCURRENT_UNPACKING = 8;
+/** How often a stream checks whether the memory that it waits for is free. */
+const POLL_MS = 250;
+
+type Memory = Pick<Admitted, 'grow' | 'shrink'>;
+
+export class NoMemory extends KafkaError {
+  constructor(advice = '') {
+    super('BROKER_NOT_AVAILABLE', `http.max.in.flight.bytes has been reached${advice}`);
+  }
+}
+
+/** The memory of a message that is kept but not sent. */
+export function keptBytes(message: ConsumedMessage): number {
+  return MESSAGE_BYTES + messageBytes(message);
+}
+
+/** The memory of a message together with its JSON, in which a control character takes six bytes. */
+export function sentBytes(message: ConsumedMessage): number {
+  let controls = controlsIn(message.key) + controlsIn(message.value);
+  for (const { key, value } of message.headers) controls += controlsIn(Buffer.from(key)) + controlsIn(value);
+  return MESSAGE_BYTES + 2 * messageBytes(message) + 5 * controls;
+}
+
+function controlsIn(bytes: Buffer | null): number {
+  let count = 0;
+  for (let at = 0; bytes !== null && at < bytes.length; at++) if (bytes[at]! < 0x20) count++;
+  return count;
+}
+
+/** Replaces a message's buffers with copies, because they keep all the records of their fetch in memory. */
+export function detach(message: ConsumedMessage): void {
+  const own = (bytes: Buffer | null) => bytes && keptCopy(bytes);
+  const headers = message.headers.map(({ key, value }) => ({ key, value: own(value) }));
+  Object.assign(message, { key: own(message.key), value: own(message.value), headers });
+}
+
+/** Reserves memory for as many messages from the start of the list as fit, and returns the bytes reserved for each. */
+export function reserve(messages: readonly ConsumedMessage[], memory: Memory, bytesOf = sentBytes): number[] {
+  const reserved: number[] = [];
+  for (const message of messages) {
+    const bytes = bytesOf(message);
+    if (!memory.grow(bytes)) break;
+    detach(message);
+    reserved.push(bytes);
+  }
+  return reserved;
+}
+
+/** The memory that outlives requests. It has its own pool, so that stalled streams and workers do not block requests. */
+export class MessagePools {
+  readonly #clock: Clock;
+  readonly #kept: FairPool;
+  /** The fetch responses that wait for their turn to be decompressed. */
+  readonly #packed: FairPool;
+  readonly #turns = new KeyedMutex();
+  readonly #unpacking = new Semaphore(() => MAX_CONCURRENT_UNPACKING);
+
+  constructor(maxInFlightBytes: number, clock: Clock) {
+    this.#clock = clock;
+    this.#kept = new FairPool(Math.max(maxInFlightBytes, MIN_POOL_BYTES));
+    this.#packed = new FairPool(this.#kept.capacity);
+  }
+
+  /** Opens an account for one stream, WebSocket or consumer. The caller must close it. */
+  open(client: string): MessageMemory {
+    return new MessageMemory(this.#kept, client, this.#clock);
+  }
+
+  /**
+   * The size of compressed records is unknown until they are read, so it cannot be reserved in advance. Instead, each
+   * client decompresses one fetch at a time, and the result is charged before the next fetch has been decompressed.
+   */
+  turnOf(client: string): UnpackingTurn {
+    return async (packedBytes, work) => {
+      const memory = new MessageMemory(this.#packed, client, this.#clock);
+      if (!memory.grow(packedBytes)) throw new NoMemory();
+      try {
+        return await this.#turns.run(client, () => this.#unpacking.run(undefined, work));
+      } finally {
+        memory.close();
+      }
+    };
+  }
+}
+
+export class MessageMemory implements Memory {
+  readonly #pool: FairPool;
+  readonly #client: string;
+  readonly #clock: Clock;
+  #heldBytes = 0;
+  /** The size of the last request that was refused. */
+  #neededBytes = 0;
+  /** The bytes to release once `sending` ends, or undefined if it is not running. */
+  #postponedBytes: number | undefined;
+  #isClosed = false;
+
+  constructor(pool: FairPool, client: string, clock: Clock) {
+    this.#pool = pool;
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** Whether there is room for the message that was last refused, so that it is worth reading again. */
+  get hasRoom(): boolean {
+    return this.#fits(this.#neededBytes);
+  }
+
+  grow(bytes: number): boolean {
+    const fits = this.#fits(bytes);
+    this.#neededBytes = fits ? 0 : bytes;
+    if (fits) this.#change(bytes);
+    return fits;
+  }
+
+  shrink(bytes: number): void {
+    if (this.#postponedBytes !== undefined) this.#postponedBytes += bytes;
+    else if (!this.#isClosed) this.#change(-bytes);
+  }
+
+  /** Releases everything that has been reserved. */
+  clear(): void {
+    this.#change(-this.#heldBytes);
+  }
+
+  close(): void {
+    this.clear();
+    this.#isClosed = true;
+  }
+
+  /** Postpones `shrink` until `send` has finished, because a client can acknowledge a message without reading it. */
+  async sending(send: () => Promise<void>): Promise<void> {
+    this.#postponedBytes = 0;
+    try {
+      await send();
+    } finally {
+      const bytes = this.#postponedBytes;
+      this.#postponedBytes = undefined;
+      this.shrink(bytes);
+    }
+  }
+
+  /** Waits up to `maxWaitMs` for `hasRoom`, and resolves with its value. Rejects if the signal is aborted. */
+  async untilRoom(maxWaitMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    for (let waitedMs = 0; !this.hasRoom && waitedMs < maxWaitMs; waitedMs += POLL_MS)
+      await sleep(this.#clock, POLL_MS, signal);
+    return this.hasRoom;
+  }
+
+  /** Reads the next messages of a stream that fit, and reserves `bytes` for each. The others are read again later. */
+  async read(reader: MessageReader, limits: ReadLimits): Promise<{ messages: ConsumedMessage[]; bytes: number[] }> {
+    const mayRead = this.hasRoom || (await this.untilRoom(limits.maxWaitMs, limits.signal));
+    const messages = await (mayRead ? reader.read(limits) : Promise.resolve([])).catch(async (failure: unknown) => {
+      if (!(failure instanceof NoMemory)) throw failure;
+      await sleep(this.#clock, POLL_MS, limits.signal);
+      return [];
+    });
+    const bytes = reserve(messages, this);
+    if (bytes.length < messages.length) reader.unread(messages.splice(bytes.length));
+    return { messages, bytes };
+  }
+
+  /** An empty pool has room for anything, because an oversized message could otherwise never be sent. */
+  #fits(bytes: number): boolean {
+    return !this.#isClosed && (this.#pool.used === 0 || this.#pooled(bytes) <= this.#pool.available(this.#client));
+  }
+
+  #change(bytes: number): void {
+    this.#pool.take(this.#client, this.#pooled(bytes));
+    this.#heldBytes += bytes;
+  }
+
+  /** The part of a change by `bytes` that affects the pool. */
+  #pooled(bytes: number): number {
+    return Math.max(OWN_BYTES, this.#heldBytes + bytes) - Math.max(OWN_BYTES, this.#heldBytes);
+  }
+}

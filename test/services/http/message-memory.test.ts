@@ -1,0 +1,178 @@
+/** Every API charges the messages that it holds to their client, and gives that memory back (ADR 0149). */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { ShareSession } from '../../../src/client/share/share-session.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
+import * as api from '../../support/apis.ts';
+import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';
+import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+const startHttp = sharedHttp();
+const LARGE = 'x'.repeat(100_000);
+const RECEIVE = `/queues/t/receive?wait=${HTTP_NEVER_MS}`;
+const RECORDS = '/consumers/g/instances/c/records?timeout=30000';
+
+/** Creates topic `t` with one compressed batch for each value. */
+async function holding(values: readonly string[], settings = {}): Promise<TestHttp> {
+  const locks = {
+    'group.share.max.record.lock.duration.ms': '3600000',
+    'group.share.record.lock.duration.ms': '3600000',
+  };
+  const http = await startHttp({ ...LONG_WAITS, ...locks, 'http.stream.heartbeat.ms': String(NEVER_MS), ...settings });
+  await http.call('POST', '/topics', { name: 't' });
+  const client = await http.connect();
+  for (const value of values) {
+    const record = { timestamp: Date.now(), key: null, value: Buffer.from(value), headers: [] };
+    const partitionData = [{ index: 0, records: buildBatch([record], { compression: 'gzip' }) }];
+    await client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name: 't', partitionData }] });
+  }
+  onTestFinished(() => void vi.restoreAllMocks());
+  return http;
+}
+
+/** Lets another client use the server's pool. Only an empty pool has room for a gigabyte. */
+async function otherClient(http: TestHttp) {
+  const turnOf = vi.spyOn(MessagePools.prototype, 'turnOf');
+  await http.call('POST', '/consumers/other', {});
+  const memory = (turnOf.mock.contexts[0] as MessagePools).open('other');
+  onTestFinished(() => memory.close());
+  const isEmpty = (): boolean => {
+    const fits = memory.grow(2 ** 30);
+    memory.clear();
+    return fits;
+  };
+  await expect.poll(isEmpty).toBe(true);
+  return { isEmpty, fill: () => memory.grow(2 ** 30), leave: () => memory.clear() };
+}
+
+/** Repeats a request until it has messages, and adds them to `received`. */
+async function poll(http: TestHttp, method: string, path: string, received: unknown[]): Promise<void> {
+  while (received.length < 2) {
+    const { status, body } = await http.call(method, path);
+    expect([200, 503]).toContain(status);
+    if (status === 200) received.push(...(body.messages ?? body));
+  }
+}
+
+async function overSocket(http: TestHttp, path: string, received: unknown[]): Promise<void> {
+  const client = await Client.open(http.url + path);
+  client.send({ type: 'permit', count: 2 });
+  while (received.length < 2) received.push((await client.until(({ type }) => type === 'message')).at(-1));
+  client.socket.terminate();
+}
+
+/** Each reader receives two messages, and then lets go of them. */
+const READERS: Record<string, (http: TestHttp, received: { receipt?: string }[]) => Promise<unknown>> = {
+  async 'server-sent events'({ url }, received) {
+    let events = '';
+    const { body } = await fetch(`${url}/topics/t/stream?offset=earliest`);
+    for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+      events += text;
+      received.splice(0, 2, ...[...events.matchAll(/^data: (.*)\n/gm)].map(([, json]) => JSON.parse(json!)));
+      if (received.length === 2) return;
+    }
+  },
+  'a WebSocket consumer': (http, all) => overSocket(http, '/topics/t/consume/ws?offset=earliest', all),
+  'a WebSocket group member': (http, all) => overSocket(http, '/topics/t/consume/ws?offset=earliest&group=g', all),
+  'a WebSocket worker': (http, all) => overSocket(http, '/queues/t/ws', all),
+  async 'an HTTP worker'(http, received) {
+    await poll(http, 'POST', RECEIVE, received);
+    await http.call('POST', '/queues/t/acknowledge', { receipts: received.map(({ receipt }) => receipt) });
+  },
+  async 'a REST Proxy consumer'(http, received) {
+    await http.call('POST', '/consumers/g', { name: 'c', 'auto.offset.reset': 'earliest' });
+    await http.call('POST', '/consumers/g/instances/c/assignments', { partitions: [{ topic: 't', partition: 0 }] });
+    await poll(http, 'GET', RECORDS, received);
+  },
+};
+
+test.for(Object.keys(READERS))('%s gets a large message only once there is memory for it', async (name) => {
+  const http = await holding(['small', LARGE]);
+  const other = await otherClient(http);
+  other.fill();
+  const grow = vi.spyOn(MessageMemory.prototype, 'grow');
+  const received: { receipt?: string; deliveryCount?: number }[] = [];
+  const reading = READERS[name]!(http, received);
+  await expect.poll(() => received.length > 0 && grow.mock.results.some(({ value }) => !value)).toBe(true);
+  expect(received).toMatchObject([{ offset: 0 }]);
+  other.leave();
+  await reading;
+  expect(received).toMatchObject([{ offset: 0 }, { offset: 1 }]);
+  expect(received[1]!.deliveryCount ?? 1).toBe(1);
+  await expect.poll(other.isEmpty).toBe(true);
+});
+
+test('a locked message is charged until it is acknowledged', async () => {
+  const http = await holding([LARGE]);
+  const other = await otherClient(http);
+  const [{ receipt }] = (await http.call('POST', RECEIVE)).body.messages;
+  expect(other.isEmpty()).toBe(false);
+  await http.call('POST', '/queues/t/acknowledge', { receipts: [receipt] });
+  expect(other.isEmpty()).toBe(true);
+});
+
+test("a WebSocket consumer's message is charged until it is acknowledged", async () => {
+  const http = await holding([LARGE]);
+  const other = await otherClient(http);
+  const client = await Client.consume(`${http.url}/topics/t/consume/ws?offset=earliest&ack=true`);
+  client.send({ type: 'permit', count: 1 });
+  await client.next();
+  expect(other.isEmpty()).toBe(false);
+  client.send({ type: 'ack', id: '0:0' });
+  await expect.poll(other.isEmpty).toBe(true);
+});
+
+test('a worker decompresses about 4 MiB per fetch, and the other messages lose no attempt', async () => {
+  const http = await holding(Array(7).fill('x'.repeat(1_000_000)));
+  const first = (await http.call('POST', `${RECEIVE}&max=7`)).body.messages;
+  expect(first).toHaveLength(5);
+  expect((await http.call('POST', RECEIVE)).body.messages).toMatchObject([{ offset: 5, deliveryCount: 1 }]);
+});
+
+test('a page ends where its JSON would exceed http.max.in.flight.bytes', async () => {
+  const http = await holding(Array(3).fill('\0'.repeat(100_000)), { 'http.max.in.flight.bytes': '1000000' });
+  const { body } = await http.call('GET', '/consume?topic=t');
+  expect([body.messages.length, body.next, body.more]).toEqual([1, { offset: '0:1' }, true]);
+});
+
+test('a receipt that is repeated in one request is extended once', async () => {
+  const http = await holding(['a']);
+  const [{ receipt }] = (await http.call('POST', RECEIVE)).body.messages;
+  const acknowledge = vi.spyOn(ShareSession.prototype, 'acknowledge');
+  expect((await http.call('POST', '/queues/t/extend', { receipts: Array(5).fill(receipt) })).status).toBe(200);
+  expect(acknowledge).toHaveBeenCalledTimes(1);
+});
+
+test("a client's reads are decompressed one at a time", async () => {
+  const http = await holding(['x'.repeat(300_000)]);
+  const { executor } = http.broker;
+  const run = executor.run.bind(executor);
+  const fetches = vi.spyOn(MessageMemory.prototype, 'grow');
+  let [started, resume] = [0, (): void => {}];
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  vi.spyOn(executor, 'run').mockImplementation(async (job, ...rest) => {
+    if (job.name === 'excerpt' && ++started) await resumed;
+    return run(job, ...rest);
+  });
+  const reads = [1, 2, 3].map(() => http.call('GET', '/consume?topic=t'));
+  await expect.poll(() => started > 0 && Math.max(started, fetches.mock.calls.length)).toBe(3);
+  const concurrent = started;
+  resume();
+  expect((await Promise.all(reads)).map(({ status }) => status)).toEqual([200, 200, 200]);
+  expect(concurrent).toBe(1);
+});
+
+test('memory that is released while messages are being sent stays charged until they have been sent', async () => {
+  const pools = new MessagePools(0, new SystemClock());
+  const [memory, other] = [pools.open('a'), pools.open('b')];
+  memory.grow(2 ** 30);
+  await memory.sending(async () => {
+    memory.shrink(2 ** 30);
+    expect(other.grow(2 ** 20)).toBe(false);
+  });
+  expect(other.grow(2 ** 20)).toBe(true);
+});
