@@ -5,7 +5,7 @@
  */
 
 import { KafkaError } from './errors.ts';
-import { BATCH_HEADER_BYTES, type BatchView } from './records/batch.ts';
+import type { BatchView } from './records/batch.ts';
 import { buildBatch } from './records/builder.ts';
 
 /** The mirror configs of a topic. */
@@ -103,8 +103,11 @@ const MAX_APPEND_BYTES = 1024 ** 2;
  * no records, so this limits a partition to 512 such segments.
  */
 const MAX_MIRRORED_OFFSET = 2 ** 40;
-/** Brokers decompress a message from before Kafka 0.11 on the event loop, whenever they need its base offset. */
+/** A compressed message from before Kafka 0.11 is converted on the event loop. librdkafka put up to 10,000 in one. */
 const MAX_LEGACY_BYTES = 2 * 1024 ** 2;
+const MAX_LEGACY_MESSAGES = 10_000;
+/** Converting one of them takes as long as appending this many bytes. */
+const LEGACY_MESSAGE_WORK = 400;
 /** A transaction marker has 78 bytes. */
 const MAX_CONTROL_BYTES = 1024;
 
@@ -132,17 +135,35 @@ export function checkSourceBatch(batch: BatchView): number {
   if (batch.isControl && (compression !== 'none' || sizeInBytes > MAX_CONTROL_BYTES)) {
     throw new UnsafeSourceError(`the marker at offset ${lastOffset}: it is compressed or has ${sizeInBytes} bytes`);
   }
-  if (batch.magic >= 2 || compression === 'none') return sizeInBytes;
+  if (!isCompressedLegacy(batch)) return sizeInBytes;
   try {
-    const messages = batch.legacyMessages(MAX_LEGACY_BYTES);
+    const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
+    const isOrdered = messages.every(({ offset }, at) => offset < (messages[at + 1]?.offset ?? lastOffset + 1));
+    if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid))
+      throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
     return messages.reduce(
-      (sum, { key, value }) => sum + BATCH_HEADER_BYTES + (key?.length ?? 0) + (value?.length ?? 0),
+      (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
       0,
     );
   } catch (cause) {
     if (!(cause instanceof KafkaError)) throw cause;
     throw new UnsafeSourceError(`the legacy message at offset ${lastOffset}: ${cause.message}`, { cause });
   }
+}
+
+function isCompressedLegacy({ magic, compression }: BatchView): boolean {
+  return magic < 2 && compression !== 'none';
+}
+
+/**
+ * Converts a compressed legacy message, as compaction does. Every follower, share group and scan of the log would
+ * otherwise have to decompress it on the event loop, only to find its first offset.
+ */
+function storedBytes(batch: BatchView): Buffer {
+  if (!isCompressedLegacy(batch)) return batch.bytes();
+  const { baseOffset, lastOffsetDelta, compression, timestampType } = batch;
+  const messages = batch.legacyMessages().map((each) => ({ ...each, offsetDelta: each.offset - baseOffset }));
+  return buildBatch(messages, { baseOffset, lastOffsetDelta, compression, timestampType });
 }
 
 export interface MirrorAppend {
@@ -187,7 +208,7 @@ function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: n
     const workBytes = checkSourceBatch(batch);
     const { baseOffset, nextOffset } = batch;
     if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
-    yield { records: batch.bytes(), baseOffset, nextOffset, workBytes };
+    yield { records: storedBytes(batch), baseOffset, nextOffset, workBytes };
     offset = nextOffset;
   }
   yield* emptyBatches(offset, skipTo);

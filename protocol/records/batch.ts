@@ -241,8 +241,11 @@ export class BatchView {
   }
 
   /** @internal Returns the inner messages of a compressed legacy message, or the message itself if it is uncompressed. */
-  legacyMessages(maxDecompressedBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): readonly LegacyMessage[] {
-    const messages = readLegacyMessages(this.bytes(), maxDecompressedBytes);
+  legacyMessages(
+    maxDecompressedBytes = DEFAULT_MAX_DECOMPRESSED_BYTES,
+    maxMessages?: number,
+  ): readonly LegacyMessage[] {
+    const messages = readLegacyMessages(this.bytes(), maxDecompressedBytes, maxMessages);
     this.#legacySummary = { baseOffset: messages[0]!.offset, count: messages.length };
     return messages;
   }
@@ -351,8 +354,14 @@ export function recordBytes(
  * Like `records`, but only for a magic 2 batch. `open` is called when the first record is read, and must return the
  * batch's `recordBytes`. To skip the leading records, pass a smaller `count` and make `open` return only the bytes of
  * the last `count` records.
+ * @param maxHeaders a record with more keeps them encoded, which is enough to write it again
  */
-export function recordsIn(batch: BatchView, open: () => Buffer, count = batch.count): Generator<Record> {
+export function recordsIn(
+  batch: BatchView,
+  open: () => Buffer,
+  count = batch.count,
+  maxHeaders = Number.POSITIVE_INFINITY,
+): Generator<Record> {
   const { buffer, start } = batch;
   const fixedTimestamp = batch.timestampType === 'LogAppendTime';
   const timestamp = fixedTimestamp ? batch.maxTimestamp : batch.baseTimestamp;
@@ -362,6 +371,7 @@ export function recordsIn(batch: BatchView, open: () => Buffer, count = batch.co
     exactTimestamp: readExactTimestamp(buffer, start + (fixedTimestamp ? MAX_TIMESTAMP : BASE_TIMESTAMP), timestamp),
     sequence: batch.baseSequence,
     fixedTimestamp,
+    maxHeaders,
   };
   return readRecords(open, count, base);
 }

@@ -148,6 +148,7 @@ function writeRecords(newRecords: Iterable<NewRecord>, base: number | null): Wri
       key: record.key,
       value: record.value,
       headers: record.headers ?? [],
+      encodedHeaders: record.encodedHeaders,
     });
     count++;
   }

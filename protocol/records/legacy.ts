@@ -30,7 +30,11 @@ export function isLegacyMessage(record: Record): record is LegacyMessage {
  * Returns the messages inside a compressed legacy message, or the message itself if it is uncompressed. `bytes`
  * includes the offset and size prefix. Throws `INVALID_RECORD`, or `MESSAGE_TOO_LARGE` above `maxDecompressedBytes`.
  */
-export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number): LegacyMessage[] {
+export function readLegacyMessages(
+  bytes: Buffer,
+  maxDecompressedBytes: number,
+  maxMessages = Number.POSITIVE_INFINITY,
+): LegacyMessage[] {
   const outer = readMessage(bytes);
   if (outer.compression === 'none') return [outer.message];
   const { magic } = outer;
@@ -38,7 +42,11 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
   if (value === null) throw invalid(lastOffset, 'is compressed and has no value');
   if (outer.compression === 'zstd') throw invalid(lastOffset, `has magic ${magic}, which does not support zstd`);
 
-  const inner = readInner(decompress(outer.compression, value, { maxBytes: maxDecompressedBytes, magic }), lastOffset);
+  const inner = readInner(
+    decompress(outer.compression, value, { maxBytes: maxDecompressedBytes, magic }),
+    lastOffset,
+    maxMessages,
+  );
   const last = inner.at(-1);
   if (last === undefined) throw invalid(lastOffset, 'is compressed and holds no messages');
   let shift = 0;
@@ -59,7 +67,7 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
 /**
  * Reads the inner messages of a compressed legacy message. As in Kafka, an incomplete message at the end is ignored.
  */
-function readInner(body: Buffer, outerOffset: number): LegacyMessage[] {
+function readInner(body: Buffer, outerOffset: number, maxMessages: number): LegacyMessage[] {
   const messages: LegacyMessage[] = [];
   let at = 0;
   while (body.length - at >= LOG_OVERHEAD_BYTES) {
@@ -67,6 +75,7 @@ function readInner(body: Buffer, outerOffset: number): LegacyMessage[] {
     if (size < LEGACY_OVERHEAD_BYTES[0]) throw invalid(outerOffset, `contains a message with invalid size ${size}`);
     const end = at + LOG_OVERHEAD_BYTES + size;
     if (end > body.length) break;
+    if (messages.length === maxMessages) throw invalid(outerOffset, `contains more than ${maxMessages} messages`);
     const { message, compression } = readMessage(body.subarray(at, end));
     if (compression !== 'none') throw invalid(outerOffset, 'contains a nested compressed message');
     messages.push(message);

@@ -15,6 +15,8 @@ export interface RecordBase {
   readonly sequence: number;
   /** Whether all records have the batch's timestamp, as they do with LogAppendTime. */
   readonly fixedTimestamp: boolean;
+  /** A record with more headers has `encodedHeaders` instead. */
+  readonly maxHeaders: number;
 }
 
 const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
@@ -60,7 +62,8 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   const offsetDelta = reader.varint();
   const key = nullableBytes(reader);
   const value = nullableBytes(reader);
-  const headers = readHeaders(reader, end);
+  const headersAt = reader.position;
+  const headers = readHeaders(reader, end, base.maxHeaders);
   if (reader.position !== end) {
     throw new DecodeError(`record of ${size} bytes has ${size + reader.position - end} bytes of fields`);
   }
@@ -75,15 +78,16 @@ function readRecord(reader: Reader, base: RecordBase): Record {
       exactTimestamp = Number.isSafeInteger(timestamp) ? null : exact;
     }
   }
-  return {
+  const record = {
     offset: base.offset + offsetDelta,
     timestamp,
     exactTimestamp,
     key,
     value,
-    headers,
+    headers: headers ?? NO_HEADERS,
     sequence: base.sequence >= 0 ? incrementSequence(base.sequence, offsetDelta) : NO_SEQUENCE,
   };
+  return headers === undefined ? { ...record, encodedHeaders: reader.buffer.subarray(headersAt, end) } : record;
 }
 
 /**
@@ -111,7 +115,8 @@ function nullableBytes(reader: Reader): Buffer | null {
   return size < 0 ? null : reader.slice(size);
 }
 
-function readHeaders(reader: Reader, end: number): readonly RecordHeader[] {
+/** Skips the headers, and returns undefined, if there are more than `max`. */
+function readHeaders(reader: Reader, end: number, max: number): readonly RecordHeader[] | undefined {
   const count = reader.varint();
   if (count === 0) return NO_HEADERS;
   // Each header takes at least two bytes, which limits how many can fit in the rest of the record.
@@ -119,6 +124,10 @@ function readHeaders(reader: Reader, end: number): readonly RecordHeader[] {
     throw new DecodeError(
       `invalid header count ${count} before byte ${reader.position}: ${end - reader.position} bytes remain`,
     );
+  }
+  if (count > max) {
+    reader.position = end;
+    return undefined;
   }
   const headers: RecordHeader[] = [];
   for (let i = 0; i < count; i++) {
@@ -137,6 +146,8 @@ export interface RecordFields {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
+  /** Written instead of `headers`. */
+  readonly encodedHeaders?: Buffer | undefined;
 }
 
 export function writeRecord(writer: Writer, record: RecordFields): void {
@@ -146,6 +157,7 @@ export function writeRecord(writer: Writer, record: RecordFields): void {
   writer.varint(record.offsetDelta);
   writeNullable(writer, record.key);
   writeNullable(writer, record.value);
+  if (record.encodedHeaders !== undefined) return void writer.raw(record.encodedHeaders);
   writer.varint(record.headers.length);
   for (const { key, value } of record.headers) {
     const keyBytes = Buffer.from(key);
@@ -161,9 +173,10 @@ function writeNullable(writer: Writer, bytes: Buffer | null): void {
 }
 
 /** The size of a record without its length prefix. */
-function recordSize({ timestampDelta, offsetDelta, key, value, headers }: RecordFields): number {
-  let size = 1 + varlongSize(timestampDelta) + varintSize(offsetDelta) + varintSize(headers.length);
-  size += nullableSize(key) + nullableSize(value);
+function recordSize({ timestampDelta, offsetDelta, key, value, headers, encodedHeaders }: RecordFields): number {
+  let size = 1 + varlongSize(timestampDelta) + varintSize(offsetDelta) + nullableSize(key) + nullableSize(value);
+  if (encodedHeaders !== undefined) return size + encodedHeaders.length;
+  size += varintSize(headers.length);
   for (const header of headers) {
     const keyBytes = Buffer.byteLength(header.key);
     size += varintSize(keyBytes) + keyBytes + nullableSize(header.value);

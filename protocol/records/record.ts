@@ -33,6 +33,8 @@ export interface Record {
   readonly headers: readonly RecordHeader[];
   /** The idempotent producer's sequence number, or −1 if there is none. */
   readonly sequence: number;
+  /** @internal The header count and the headers as stored, if they were too many to decode. See `recordsIn`. */
+  readonly encodedHeaders?: Buffer;
 }
 
 /**
@@ -49,6 +51,8 @@ export interface NewRecord {
   readonly headers?: readonly RecordHeader[];
   /** The offset relative to the batch's base offset. Default: the record's index in the list. */
   readonly offsetDelta?: number;
+  /** @internal See `Record.encodedHeaders`. They take the place of `headers`. */
+  readonly encodedHeaders?: Buffer;
 }
 
 /**

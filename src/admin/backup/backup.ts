@@ -356,9 +356,11 @@ function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdParti
  * that whole transaction.
  */
 async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
-  // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut.
+  // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut. The
+  // groups' log follows, before it loses the commits that are replaced after the cut.
+  const urgency = ({ name }: Topic) => [GROUP_METADATA_TOPIC, SCHEDULED_MESSAGES_TOPIC].indexOf(name);
   const all = topics
-    .toSorted((a, b) => Number(b.name === SCHEDULED_MESSAGES_TOPIC) - Number(a.name === SCHEDULED_MESSAGES_TOPIC))
+    .toSorted((a, b) => urgency(b) - urgency(a))
     .flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
   const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
   const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);

@@ -65,7 +65,8 @@ export interface RestoreSource {
   readonly state: ClusterState;
   /** Two snapshots of the group offsets: one taken before the restore's point in time, and one taken after it. */
   readonly earlierOffsets: ClusterState['offsets'];
-  readonly laterOffsets: ClusterState['offsets'];
+  /** Undefined if there is no backup after that time. */
+  readonly laterOffsets?: ClusterState['offsets'] | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -144,7 +145,7 @@ export async function backupSource(
     topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),
     state: earlier ?? backup,
     earlierOffsets: earlier?.offsets ?? [],
-    laterOffsets: earlier === backup ? [] : backup.offsets,
+    laterOffsets: earlier === backup ? undefined : backup.offsets,
     warnings,
   };
 }

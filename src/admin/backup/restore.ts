@@ -567,7 +567,7 @@ function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly Partitio
  * group coordinator's log, the backup before the restore point, and the backup after it.
  */
 function offsetsAtCut(
-  { earlierOffsets, laterOffsets }: RestoreSource,
+  { earlierOffsets, laterOffsets, topics }: RestoreSource,
   history: OffsetHistory,
   isRestored: (offset: GroupOffset) => boolean,
   warn: Warn,
@@ -576,22 +576,22 @@ function offsetsAtCut(
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);
   // Without a later backup, the snapshot is from just before the restore point.
-  for (const [key, each] of laterOffsets.length === 0 ? earlier : [])
+  for (const [key, each] of laterOffsets === undefined ? earlier : [])
     if (history.uncertain.has(key)) known.set(key, each);
-  const isStale = (each: GroupOffset): boolean => {
-    const key = offsetKey(each);
-    const isUncertain = history.uncertain.has(key) || !history.offsets.has(key);
-    return (
-      !each.isShareGroup && isNeeded(each) && isUncertain && known.has(key) && known.get(key)?.offset !== each.offset
-    );
-  };
-  const stale = new Set(laterOffsets.filter(isStale).map(({ group }) => group));
+  const next = new Map(laterOffsets?.map((each) => [offsetKey(each), each.offset]));
+  const deleted = new Set(topics.filter((each) => each.deletedAfterMs !== undefined).map(({ name }) => name));
+  const stale = new Set<string>();
+  for (const [key, each] of laterOffsets === undefined ? [] : known) {
+    if (each === null || each.isShareGroup || !isNeeded(each) || deleted.has(each.topic)) continue;
+    if ((history.uncertain.has(key) || !history.offsets.has(key)) && next.get(key) !== each.offset)
+      stale.add(each.group);
+  }
   if (stale.size > 0) {
     warn(
       `the position of ${someOf(stale)} at that time is uncertain, because the backup lacks some commits. An earlier one is restored, which may repeat records`,
     );
   }
-  const later = laterOffsets.filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
+  const later = (laterOffsets ?? []).filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
   for (const group of new Set(later.map((each) => each.group))) {
     warn(
       `the position of ${group} at that time is unknown, so a later position is restored, and the group skips the records in between`,

@@ -92,7 +92,8 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     }
     const attempt = () => {
       const maxBytes = ports.maxMessageBytes(topic);
-      const bytes = MAX_BYTES + (copiesRecords ? maxBytes : 0);
+      // No two writes of the largest size fit in the budget together, but smaller ones can pass.
+      const bytes = MAX_BYTES + (copiesRecords ? Math.min(maxBytes, MAX_ORIGINAL_BYTES) : 0);
       return budget.reserve(progress.client, bytes, signal, () => writePart(dead, progress, maxBytes, ports));
     };
     const { offset } = progress;

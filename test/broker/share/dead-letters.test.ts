@@ -132,7 +132,10 @@ it('dead letters in progress have 32 MiB per broker and 8 MiB per user, however 
     expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(Array(15).fill('job'));
   }));
 
-it('a dead-letter topic that refuses its letters does not hold up those of other topics', () =>
+it.each([
+  ['refuses its letters', 'a', () => Promise.reject(new ConnectionError('planted'))],
+  ['does not respond', 'b', () => new Promise<never>(() => {})],
+])('a dead-letter topic that %s does not hold up those of other topics', (_, host, fail) =>
   Scene.of({}, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.createTopic('dlq.broken', { ...ENABLED, 'max.message.bytes': '100000000' });
@@ -142,13 +145,14 @@ it('a dead-letter topic that refuses its letters does not hold up those of other
     onTestFinished(() => send.mockRestore());
     send.mockImplementation(function (this: BrokerClient, ...args) {
       const isBroken = Object(args[2]).topicData?.[0].name === 'dlq.broken';
-      return isBroken ? Promise.reject(new ConnectionError('planted')) : original.apply(this, args);
+      return isBroken ? fail() : original.apply(this, args);
     });
     await rejectIn(scene, 'broken', 'a', 0, { ...COPYING, 'errors.deadletterqueue.topic.name': 'dlq.broken' });
-    await rejectIn(scene, 'intact', 'a');
+    await rejectIn(scene, 'intact', host);
     await scene.world.sleep(500);
     expect([(await scene.read(DLQ)).length, (await scene.read('dlq.broken')).length]).toEqual([1, 0]);
-  }));
+  }),
+);
 
 it("the pause for oversized dead letters applies to all of one user's groups, and to no other user", () =>
   Scene.of({ partitions: 2 }, async (scene) => {

@@ -1,6 +1,7 @@
 /** What a restore does when compaction or a deletion has changed the history that it reads. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -81,6 +82,23 @@ it.each([true, false])('a restore to a time warns if the commits of that time ar
   expect([await offsetsIn(fresh), warnings]).toEqual(
     isCompacted ? [[10], [expect.stringMatching(/position of billing .* may repeat records/)]] : [[100], []],
   );
+});
+
+it('a restore to a time warns about a group that was deleted, and compacted away, before the next backup', async () => {
+  const { world, old, fresh, advance, supersede } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await advance(10, 100);
+  const atMs = world.time.now();
+  await world.run(500);
+  await world.finish(old.cluster.toCoordinator('billing', DELETE_GROUPS, { groupsNames: ['billing'] }, () => {}));
+  await world.finish(ensureTopic(old.cluster, { name: 'other' }));
+  await supersede(() =>
+    world.finish(commitOffsets(old.cluster, 'other', [{ topic: 'other', partition: 0, offset: 0 }])),
+  );
+  await world.backUp(old);
+  const { warnings } = await world.restore(fresh, { atMs, topics: ['orders'] });
+  expect(warnings).toEqual([expect.stringMatching(/position of billing .* may repeat records/)]);
 });
 
 it.each([true, false])('a restore to a time warns if keys of that time may be gone (%s)', async (isCompacted) => {

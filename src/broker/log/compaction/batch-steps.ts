@@ -20,6 +20,8 @@ import type { TransactionTracker } from './transaction-tracker.ts';
 
 /** The number of records processed between yields (about 0.5 ms of work). */
 const RECORDS_PER_STEP = 256;
+/** A few kilobytes of a compressed batch can hold millions of headers, which take gigabytes once decoded. */
+const MAX_DECODED_HEADERS = 1000;
 
 export interface IndexOptions {
   readonly map: OffsetMap;
@@ -126,7 +128,7 @@ function bodyOf(batch: BatchView, maxRecordBytes: number): Buffer | null {
 }
 
 function recordsOf(batch: BatchView, body: Buffer | null): Generator<Record> {
-  return body === null ? records(batch) : recordsIn(batch, () => body);
+  return body === null ? records(batch) : recordsIn(batch, () => body, batch.count, MAX_DECODED_HEADERS);
 }
 
 function* keptOf(all: Iterable<Record>, isKept: Uint8Array): Generator<Record> {

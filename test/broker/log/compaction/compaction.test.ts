@@ -1,6 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { records } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { compress, compressionCode } from '../../../../protocol/records/compression.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { Log, LogOptions } from '../../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../../src/broker/log/log-config.ts';
 import { buildLegacy } from '../../../support/legacy-messages.ts';
@@ -142,6 +144,20 @@ describe('compaction', () => {
       expect(first!.attributes).toBe(compressionCode(compression));
     },
   );
+
+  it('keeps a record with very many headers without decoding them', async () => {
+    const { log, clock } = await bench();
+    const headers = Array.from({ length: 5000 }, (_, at) => ({ key: `h${at}`, value: null }));
+    const record = { timestamp: NOW, key: Buffer.from('a'), value: Buffer.from('1') };
+    await write(log, buildBatch([record, { ...record, headers }], { compression: 'gzip' }));
+    await roll(log);
+    const decoded = vi.spyOn(Reader.prototype, 'utf8');
+    onTestFinished(() => decoded.mockRestore());
+    await compact(log, clock);
+    expect(decoded.mock.calls.length).toBe(0);
+    const kept = (await storedBatches(log)).flatMap((batch) => [...records(batch)]);
+    expect(kept.map((each) => [each.offset, each.headers])).toEqual([[1, headers]]);
+  });
 
   it('keeps tombstones for delete.retention.ms after their first compaction', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: DAY_MS });

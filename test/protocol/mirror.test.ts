@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { mirrorAppends } from '../../protocol/mirror.ts';
+import { allBatches, records } from '../../protocol/records/batch.ts';
+import type { NewRecord } from '../../protocol/records/record.ts';
+import { buildLegacy, type LegacyOptions } from '../support/legacy-messages.ts';
+
+const recordAt = (offsetDelta: number) => ({
+  offsetDelta,
+  timestamp: 1000 + offsetDelta,
+  key: null,
+  value: Buffer.from('a'),
+});
+
+function copied(messages: readonly NewRecord[], options: LegacyOptions) {
+  const source = allBatches(buildLegacy(messages, { baseOffset: 5, compression: 'gzip', ...options }));
+  return [...mirrorAppends(source, 5)].flatMap((append) => allBatches(append.records));
+}
+
+test.each([
+  [{ magic: 0 }, [-1, -1]],
+  [{ magic: 1 }, [1000, 1002]],
+  [{ magic: 1, timestampType: 'LogAppendTime' }, [1002, 1002]],
+] as const)(
+  'a compressed legacy message is copied as a batch, whose offsets need no decompression: %j',
+  (options, times) => {
+    const [batch, ...others] = copied([0, 2].map(recordAt), options);
+    expect([batch!.magic, batch!.compression, batch!.isValid(), batch!.nextOffset, others]).toEqual([
+      2,
+      'gzip',
+      true,
+      8,
+      [],
+    ]);
+    expect([...records(batch!)].map(({ offset, timestamp, value }) => [offset, timestamp, `${value}`])).toEqual([
+      [5, times[0], 'a'],
+      [7, times[1], 'a'],
+    ]);
+  },
+);
+
+test.each([
+  ['more than 10,000 messages', Array.from({ length: 10_001 }, (_, at) => at)],
+  ['offsets that do not increase', [0, 2, 1, 3]],
+  ['offsets that a batch cannot span', [0, 2 ** 31]],
+])('a compressed legacy message with %s is refused', (_, deltas) => {
+  expect(() => copied(deltas.map(recordAt), { magic: 1 })).toThrow('refusing to copy the legacy message');
+});
