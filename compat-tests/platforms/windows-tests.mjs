@@ -4,7 +4,7 @@
  */
 import { copyFileSync, cpSync, existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
 import { installed } from '../../scripts/release/install.mjs';
 import { nodeOf } from '../../scripts/release/program.mjs';
@@ -18,9 +18,15 @@ const tracked = run('git', ['ls-files', '-coz', '--exclude-standard']).split('\0
 for (const path of [...tracked, 'dist']) {
   if (path !== '' && existsSync(join(root, path))) cpSync(join(root, path), join(clone, path), { recursive: true });
 }
-const dependencies = await installed('development-windows', root, ['--include=dev', '--os=win32', '--cpu=x64']);
+const forWindows = ['--os=win32', '--cpu=x64'];
+const dependencies = await installed('development-windows', root, ['--include=dev', ...forWindows]);
 // Hard links are much faster, but work only within one file system.
 run('sh', ['-c', 'cp -al "$@" || cp -a "$@"', 'sh', join(dependencies, 'node_modules'), clone]);
+// Wine has no npm, so install the tools that the type declarations are built with where the clone will look for them.
+const tools = await installed('windows-tools', join(root, 'scripts', 'release', 'tools'), forWindows);
+cpSync(tools, join(clone, 'node_modules', '.cache', 'samsa', basename(tools).replace('windows-', '')), {
+  recursive: true,
+});
 
 const wine = new Wine(home);
 const env = { SAMSA_TEST_WINE: '1', NO_COLOR: '1' };

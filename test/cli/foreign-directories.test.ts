@@ -37,7 +37,8 @@ test.each([
   const { cwd, samsa, entries } = project(PROJECT);
   const before = entries();
   const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);
-  expect(output).toContain(
+  // The log is JSON, which escapes the backslashes of Windows paths.
+  expect(output.replaceAll('\\\\', '\\')).toContain(
     `refusing to format ${join(cwd, 'data')}, which contains files that do not belong to a broker: postgres-16, run-1.`,
   );
   expect(code).toBe(exitCode);

@@ -15,7 +15,7 @@ import {
 import { parseCheckpoint } from '../../src/broker/raft/checkpoint.ts';
 import { type FormatArguments, format, info, parseScramArgument } from '../../src/cli/format.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
-import { isWindows } from '../support/platform.ts';
+import { isWindows, isWine } from '../support/platform.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
@@ -162,7 +162,10 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'b', 'meta.properties'))).toBe(true);
   });
 
-  it('reports which directory it could not create, and removes the directories that it had already created', async () => {
+  it('reports which directory it could not create, and removes the directories that it had already created', async ({
+    skip,
+  }) => {
+    skip(isWine, 'Wine cannot create symbolic links');
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
     expect(err).toMatch(/^samsa: the log directory /);

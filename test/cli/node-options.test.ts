@@ -1,7 +1,8 @@
 /** Tests the `--port`, `--http-port` and `--data-dir` options, and values with units in `--set`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -55,7 +56,8 @@ test.each([
   onTestFinished(async () => {
     child.kill();
     await exited;
-    rmSync(home, { recursive: true, force: true });
+    // On Windows, `kill` ends a supervisor at once, and its nodes keep their files open a moment longer.
+    await rm(home, { recursive: true, force: true, maxRetries: 20 });
   });
   let output = '';
   for await (const line of createInterface(child.stdout)) {

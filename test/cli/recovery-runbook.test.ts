@@ -1,7 +1,7 @@
 /** Runs the recovery procedure from docs/cluster-recovery.md, using real directories and ports. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePort } from '../../compat-tests/support/ports.mjs';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -25,7 +25,8 @@ it('after two of three nodes are lost, following the runbook restores the record
   const localized = (text: string) =>
     text
       .replace(/node\d:909\d/g, (address) => `127.0.0.1:${ports.get(address)}`)
-      .replace(/node\d\.(properties|data)/g, (name) => join(root, name));
+      // In a properties file, a backslash starts an escape sequence.
+      .replace(/node\d\.(properties|data)/g, (name) => join(root, name).replaceAll(sep, '/'));
   const wordsOf = (line: string) => line.replaceAll("'", '').split(' ').slice(1).map(localized);
   const configure = (id: number, quorum: string) => {
     const lines = [

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import {
@@ -287,7 +288,7 @@ describe('a permanent disk failure', () => {
     expect(failure).toBeUndefined();
     await failDiskOf(broker);
     await failed;
-    expect(failure?.message).toContain('the log directory /samsa, which holds the metadata log, failed');
+    expect(failure?.message).toContain(`the log directory ${resolve('/samsa')}, which holds the metadata log, failed`);
     expect(causes(failure)).toContainEqual(expect.stringContaining('EIO'));
     for (const call of [
       broker.produce('t', { value: 'b' }),

@@ -1,5 +1,5 @@
 /** Helpers to move disks between simulated machines, and to compare the records on them with what a broker serves. */
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { batches, records } from '../../protocol/records/batch.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
@@ -9,7 +9,7 @@ import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-sy
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 
-/** File contents keyed by their path on the disk. */
+/** File contents keyed by their path on the disk, with `/` on every platform. */
 export type Disk = ReadonlyMap<string, Buffer>;
 
 /** Creates the file system of a machine that has the given disks mounted at the given paths. */
@@ -30,7 +30,7 @@ export function diskAt(fs: MemoryFileSystem, mountPoint: string): Disk {
   const files = new Map<string, Buffer>();
   const visit = (path: string): void => {
     for (const { name, isDirectory } of fs.startup.list(join(mountPoint, path))) {
-      const below = join(path, name);
+      const below = posix.join(path, name);
       if (isDirectory) visit(below);
       else files.set(below, fs.startup.readFile(join(mountPoint, below))!);
     }

@@ -3,8 +3,11 @@ import { createServer } from 'node:net';
 
 export const isWindows = process.platform === 'win32';
 
-/** Windows has `tar` and `curl`, but Wine has neither. `npm run test:compat -- windows-tests` sets the variable. */
-export const lacksTarAndCurl = process.env.SAMSA_TEST_WINE === '1';
+/** `npm run test:compat -- windows-tests` sets the variable. */
+export const isWine = process.env.SAMSA_TEST_WINE === '1';
+
+/** Windows has `tar` and `curl`, but Wine has neither. */
+export const lacksTarAndCurl = isWine;
 
 /** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
 export const hasSecondAddress = await new Promise<boolean>((resolve) => {

@@ -560,9 +560,9 @@ test('pruning deletes abandoned partial segments, but no recent or foreign .part
   const partial = (ageHours: number): string => {
     const segmentId = Buffer.alloc(16);
     segmentId.writeUIntBE(backupTimeMs(id) - ageHours * 3_600_000, 0, 6);
-    return join(folder, `${'0'.repeat(20)}-${segmentId.toString('base64url')}.log.part`);
+    return `${folder}/${'0'.repeat(20)}-${segmentId.toString('base64url')}.log.part`;
   };
-  const kept = [partial(-1), partial(23), join(folder, 'notes.log.part'), 'video.part'].sort();
+  const kept = [partial(-1), partial(23), `${folder}/notes.log.part`, 'video.part'].sort();
   for (const path of [...kept, partial(25)]) writeFileSync(join(directory, path), 'half');
   await json('backup', 'prune', directory, '--keep', '1', '--dry-run');
   expect(filesIn(directory, '.part')).toContain(partial(25));

@@ -37,7 +37,8 @@ async function failedStart(directory: string, ...more: string[]): Promise<string
   expect(code, output).toBe(more.length === 0 ? 1 : 2);
   // The advice is printed only once.
   expect(output.match(/chown|is a file, not a directory/g)).toHaveLength(1);
-  return output;
+  // The log is JSON, which escapes the backslashes of Windows paths.
+  return output.replaceAll('\\\\', '\\');
 }
 
 it.runIf(isRoot)(

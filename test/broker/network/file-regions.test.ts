@@ -15,6 +15,7 @@ import type { File } from '../../../src/common/platform/files/file-system.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { authority } from '../../support/certificates.ts';
+import { isWindows } from '../../support/platform.ts';
 import { framed, networks, plaintext, startServer, TestClient } from './support.ts';
 
 const FILE_BYTES = 24 * 1024 ** 2;
@@ -207,7 +208,8 @@ describe('responses sent from files', () => {
     expect(taken.size).toBe(0);
   });
 
-  test('are limited to 512 KB per connection and 2 MB in total per event loop iteration', async () => {
+  test('are limited to 512 KB per connection and 2 MB in total per event loop iteration', async ({ skip }) => {
+    skip(isWindows, 'a socket has no descriptor to send a file to');
     const { client, socket } = await connection();
     onTestFinished(() => void client.socket.destroy());
     const scheduler = new Scheduler(new SystemClock());

@@ -54,8 +54,12 @@ async function clientHello(): Promise<Buffer> {
 describe('a stalled handshake', () => {
   test('is dropped, oldest first, when a new connection arrives while 1,024 handshakes are in progress', async () => {
     const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
-    const clients = await Promise.all(Array.from({ length: 1024 }, () => TestClient.connect(port)));
-    while (server.connectionCount < 1024) await new Promise(setImmediate);
+    const clients: TestClient[] = [];
+    // Connect in batches, because macOS and Windows queue at most 128 or 200 connections for a listener.
+    while (clients.length < 1024) {
+      clients.push(...(await Promise.all(Array.from({ length: 64 }, () => TestClient.connect(port)))));
+      while (server.connectionCount < clients.length) await new Promise(setImmediate);
+    }
     expect(await echoed(await tlsClient(port), 'let in')).toBe('let in');
     await Promise.race(clients.map(({ closed }) => closed));
     expect(warnings()).toEqual([
@@ -72,7 +76,8 @@ describe('a stalled handshake', () => {
     await clock.advance(10_000);
     await client.closed;
     expect(warnings()).toEqual(['TLS handshake failed: timed out after 10000 ms']);
-    expect(server.connections).toMatchObject([{ open: 0, accepted: 1, failedHandshakes: 1 }]);
+    // On Windows, the client can see the connection close before the server does.
+    await expect.poll(() => server.connections).toMatchObject([{ open: 0, accepted: 1, failedHandshakes: 1 }]);
     expect(server.connectionCount).toBe(0);
   });
 

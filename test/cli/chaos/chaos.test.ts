@@ -135,7 +135,7 @@ test.each<[string, string[], ChaosFlags, RegExp]>([
     /exited with code 3 without any fault.*no config/s,
   ],
   ['never connects', script('0'), {}, /did not connect to 127\.0\.0\.1:\d+.*--port/],
-  ['does not exist', [join(home, 'missing')], {}, /no such program|exited with code 1/],
+  ['does not exist', [join(home, 'missing')], {}, /no such program|exited with code (1|9009) /],
   ['has an invalid init file', script('0'), { init: join(home, 'missing.yaml') }, /did not start.*missing\.yaml/],
   ['has a failing --before', script('0'), { before: failing }, /--before exited with code 3/],
   [

@@ -1,6 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -16,7 +17,8 @@ const JAAS = 'org.apache.kafka.common.security.scram.ScramLoginModule required u
 /** Creates a project directory with a `server.properties` in which every listener uses SCRAM. */
 async function project() {
   const cwd = mkdtempSync(join(tmpdir(), 'samsa-scram-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  // On Windows, `kill` ends the supervisor at once, and its nodes keep their files open a moment longer.
+  onTestFinished(() => rm(cwd, { recursive: true, force: true, maxRetries: 20 }));
   const properties = [
     `listeners=SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${await freePort()}`,
     'controller.listener.names=CONTROLLER',

@@ -5,13 +5,15 @@ import { ProcessWatch } from '../../../src/common/platform/process-watch.ts';
 import { startBroker } from '../../../src/index.ts';
 import { processMetrics } from '../../../src/services/http/observability/process-metrics.ts';
 import { eventually } from '../../support/eventually.ts';
+import { isWine } from '../../support/platform.ts';
 import { parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
 
 /** These metrics are not exported, because they rely on deprecated Node APIs. */
 const LEFT_OUT = /^nodejs_active_(handles|requests)/;
 
-test('process metrics have the same names and types as in prom-client', async () => {
+test('process metrics have the same names and types as in prom-client', async ({ skip }) => {
+  skip(isWine, "Wine exposes Linux's /proc to a Windows process");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   const theirs = await registry.getMetricsAsJSON();
