@@ -119,7 +119,8 @@ describe('deleting many topics', () => {
     expect(created.map(({ topicId, logEndOffset }) => [topicId, logEndOffset])).toEqual(
       TOPICS.map(() => [OTHER_ID, 0]),
     );
-    expect([...logs.all()]).toEqual(created);
+    // On a disk with sharing violations, the logs are created in any order.
+    expect([...logs.all()].map((log) => created.indexOf(log)).sort((a, b) => a - b)).toEqual([...created.keys()]);
     await logs.close();
   });
 });

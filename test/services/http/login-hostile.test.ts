@@ -49,7 +49,7 @@ describe('a connection that a proxy shares between users', () => {
   test('closes all its local clients if it is closed before a queued request has started', async () => {
     const seen = { opened: 0, closed: 0 };
     const http = await startSasl(
-      {},
+      { 'connection.failed.authentication.delay.ms': String(NEVER_MS) },
       {
         onClient(client) {
           seen.opened++;
@@ -59,9 +59,11 @@ describe('a connection that a proxy shares between users', () => {
     );
     for (let at = 0; at < 5; at++) {
       const socket = open(http);
-      // The second request waits until the first is rejected, by which time the client has disconnected.
+      // The second request waits behind the first, whose rejection is delayed, until the client disconnects.
       const requests = asked('GET /topics', basic('alice', 'x')) + asked('GET /topics/t/stream', ALICE);
       await new Promise<void>((resolve) => socket.write(requests, () => resolve()));
+      // Let the server route both. It drops requests that arrive together with the disconnect, as they do on Windows.
+      for (let trip = 0; trip < 2; trip++) expect((await ask(http, '/topics')).status).toBe(401);
       socket.destroy();
     }
     await eventually(() => expect(seen).toEqual({ opened: 5, closed: 5 }));
