@@ -1,5 +1,6 @@
 /** Wires the share partitions to the rest of the broker. */
 
+import { FairPool } from '../../common/collections/fair-pool.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -11,7 +12,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { DeadLetterBudget } from '../share/dead-letter-budget.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
-import { type SharePorts, ShareStats } from '../share/share-ports.ts';
+import { MAX_RUNS, type SharePorts, ShareStats } from '../share/share-ports.ts';
 
 interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;
@@ -51,6 +52,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats: new ShareStats(),
+      runs: new FairPool(MAX_RUNS),
     },
   });
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));

@@ -6,7 +6,7 @@ import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Timer } from '../../common/platform/clock.ts';
-import { redeliveryDelayMs } from '../config/share-group-config.ts';
+import { redeliveryDelayMs, type ShareGroupSettings } from '../config/share-group-config.ts';
 import { type SharePartitionKey, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { PartitionRead } from '../replication/partition-read.ts';
@@ -22,6 +22,8 @@ const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
  * that Kafka accepts, so even a queue that is configured for a single attempt has a limit of 2.
  */
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
+/** The runs that a window may have without a charge, so that it makes progress when `SharePorts.runs` is full. */
+const FREE_RUNS = 16;
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
@@ -66,6 +68,7 @@ export class SharePartition {
   #timer: Timer | undefined;
   #timerMs = NEVER;
   #wakeUps = 0;
+  #charged = { client: '', runs: 0 };
 
   /** @param onClosed called once, when the share partition has failed or is no longer needed */
   constructor(group: ShareGroup, partition: Partition, ports: SharePorts, onClosed: () => void) {
@@ -137,6 +140,7 @@ export class SharePartition {
   close(failure: KafkaError): void {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
+    this.#charge();
     this.#timer?.cancel();
     this.#archiving?.abort(failure);
     this.#onClosed();
@@ -207,7 +211,21 @@ export class SharePartition {
   /** Plans a read of up to `maxRecords` records; undefined if there is currently nothing to acquire. */
   nextRead(maxRecords: number): NextRead | undefined {
     if (this.#failure !== undefined || this.isBusy) return undefined;
-    return this.#planner.next(this.#window, this.partition, this.group.settings(), maxRecords);
+    return this.#planner.next(this.#window, this.partition, this.#fetchSettings(), maxRecords);
+  }
+
+  /** Once the client's share of runs is used up, new records are delivered one batch at a time. */
+  #fetchSettings(): ShareGroupSettings {
+    const settings = this.group.settings();
+    return this.#ports.runs.available(this.group.client) > 0 ? settings : { ...settings, maxRecordLocks: 1 };
+  }
+
+  #charge(): void {
+    const runs = this.#failure === undefined ? Math.max(0, this.#window.runs.length - FREE_RUNS) : 0;
+    if (runs === 0 && this.#charged.runs === 0) return;
+    this.#ports.runs.release(this.#charged.client, this.#charged.runs);
+    this.#charged = { client: this.group.client, runs };
+    this.#ports.runs.take(this.group.client, runs);
   }
 
   /**
@@ -239,11 +257,12 @@ export class SharePartition {
     const found = foundBatches(data);
     if (found.length === 0) return undefined;
     this.#planner.learn(found, recordsBytes);
-    const settings = this.group.settings();
+    const settings = this.#fetchSettings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
     const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs);
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
+    this.#charge();
     this.#setTimer();
     return acquisition;
   }
@@ -254,13 +273,14 @@ export class SharePartition {
    * Applies the acknowledgements atomically and resolves when they are persisted. Offsets before the window are
    * ignored.
    * @throws INVALID_RECORD_STATE if the member does not hold a record, COORDINATOR_NOT_AVAILABLE (the member keeps its
-   * records), INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER
+   * records), POLICY_VIOLATION (likewise), INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER
    */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     const window = this.#window;
     const { startOffset } = window;
     const ending = this.#begin(memberId, acknowledgements).filter(({ nextState }) => nextState !== undefined);
+    this.#charge();
     // If the acknowledgement covers offsets below the start offset, persist the start offset before confirming the
     // acknowledgement, so that those records are never redelivered.
     const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
@@ -289,7 +309,11 @@ export class SharePartition {
       );
     }
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
-    return this.#window.change(acknowledgements, (run, { type, error, isUnused }) => {
+    // The oldest record can always be split off, because completing it is what frees runs.
+    const forOldest = acknowledgements[0]!.firstOffset <= this.#window.startOffset && acknowledgements.length === 1;
+    const spareRuns = Math.max(this.#ports.runs.available(this.group.client), Number(forOldest));
+    const maxRuns = Math.max(this.#window.runs.length, FREE_RUNS) + spareRuns;
+    const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
         throw new KafkaError(
@@ -313,7 +337,8 @@ export class SharePartition {
           if (mayRenew) return { ...run, dueMs };
           throw new KafkaError('INVALID_RECORD_STATE', 'Renewing acquisition locks is not enabled for the group.');
       }
-    });
+    };
+    return this.#window.change(acknowledgements, edit, maxRuns);
   }
 
   /**
@@ -438,6 +463,7 @@ export class SharePartition {
 
   #changed(): void {
     if (this.#failure !== undefined) return;
+    this.#charge();
     this.#setTimer();
     if (this.#archiving === undefined && !this.#isLoading) {
       const dead = this.#window.runs.filter(({ deliveryState }) => deliveryState === ARCHIVING);

@@ -1,5 +1,6 @@
 /** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
+import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
@@ -17,6 +18,9 @@ export interface DeadRecords {
   readonly signal: AbortSignal;
 }
 
+/** The size of `SharePorts.runs`. A run takes about 250 bytes, but a client needs only one byte to create it. */
+export const MAX_RUNS = 250_000;
+
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
@@ -26,12 +30,14 @@ export interface SharePorts extends FetchPorts {
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   readonly stats: ShareStats;
+  /** The runs of all windows, apart from the first few of each, charged to their groups' clients. */
+  readonly runs: FairPool;
 }
 
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
-  /** The `poolClient` that fetched most recently. It pays for the group's dead letters. */
+  /** The `poolClient` that fetched most recently. It pays for the group's runs and dead letters. */
   client: string;
   settings(): ShareGroupSettings;
   readonly deadLetters: { records: number; requests: number; failedRequests: number };

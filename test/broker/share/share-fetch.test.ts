@@ -5,6 +5,7 @@
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
+import { ShareShard } from '../../../src/broker/coordinator/share/share-shard.ts';
 import { shareMetrics } from '../../../src/broker/metrics/share-metrics.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
 import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
@@ -16,6 +17,51 @@ const STRICT = { shareAcquireMode: 1 };
 const LONG = { maxWaitMs: 300_000 };
 /** An upper bound for an immediate response: the duration of a few round trips over the simulated network. */
 const AT_ONCE_MS = 15;
+
+describe('the limits on separate ranges of records', () => {
+  /** Accepts 100 records, one in two. */
+  const alternating = Array.from({ length: 100 }, (_, at): [number, number, number] => [
+    2 * at + 1,
+    2 * at + 1,
+    ACCEPT,
+  ]);
+
+  it('let a client that has used up its share work only on the oldest batch, and give the share back', () =>
+    Scene.of({}, async (scene) => {
+      const open = vi.spyOn(SharePartitions.prototype, 'open');
+      onTestFinished(() => open.mockRestore());
+      await scene.produce(400, 10, 10);
+      const member = await scene.member();
+      expect(await member.take({ maxRecords: 1 })).toBe('0-399#1');
+      const { runs } = (open.mock.contexts[0] as SharePartitions).ports;
+      runs.capacity = 200;
+      expect(await member.say(...alternating)).toBe('NONE');
+      expect(await member.say([301, 301, ACCEPT])).toBe('POLICY_VIOLATION');
+      expect(await member.take()).toBe('');
+      expect(await member.say([0, 0, ACCEPT])).toBe('NONE');
+      const others = alternating.slice(1).map(([offset]): [number, number, number] => [offset - 1, offset - 1, ACCEPT]);
+      expect(await member.say(...others, [200, 399, ACCEPT])).toBe('NONE');
+      expect(runs.used).toBe(0);
+      runs.capacity = 0;
+      expect(await member.take()).toBe('400-409#1');
+    }));
+
+  it('keep a full share coordinator from storing more of them', () =>
+    Scene.of({}, async (scene) => {
+      const replay = vi.spyOn(ShareShard.prototype, 'replay');
+      onTestFinished(() => replay.mockRestore());
+      await scene.produce(400);
+      const member = await scene.member();
+      await member.take();
+      await member.say(...alternating);
+      const shard = replay.mock.contexts[0] as ShareShard;
+      expect(shard.batchCount).toBe(100);
+      shard.batchCount += 500_000;
+      expect(await member.say([301, 301, ACCEPT])).toBe('POLICY_VIOLATION');
+      expect(await member.say([0, 0, RELEASE])).toBe('NONE');
+      expect(await member.say([2, 2, ACCEPT])).toBe('NONE');
+    }));
+});
 
 describe('record acquisition', () => {
   it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>

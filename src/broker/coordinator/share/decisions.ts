@@ -26,6 +26,8 @@ export interface Situation {
   readonly updatesPerSnapshot: number;
 }
 
+const FREE_BATCHES = 64;
+
 const NO_STATE: StateSummary = {
   stateEpoch: 0,
   leaderEpoch: 0,
@@ -77,6 +79,20 @@ export function writeState(situation: Situation, write: StateWrite): ShareDecisi
   const stateBatches = combineBatches(write.stateBatches, startOffset);
   const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
   return { records: [recordOf(situation, stored, update)], response: undefined };
+}
+
+/**
+ * Refuses a write that adds state batches to a share partition that has many. Its oldest record can always be completed,
+ * because that is what removes them.
+ * @throws POLICY_VIOLATION
+ */
+export function checkNoGrowth({ state }: StoredState, write: StateWrite): void {
+  const { startOffset } = furthest(write, state);
+  const forOldest = write.stateBatches.length === 1 && write.stateBatches[0]!.firstOffset <= startOffset;
+  const after = combineBatches([...state.stateBatches, ...write.stateBatches], startOffset).length;
+  if (forOldest || after <= Math.max(state.stateBatches.length, FREE_BATCHES)) return;
+  const fix = 'acknowledge the oldest records first, or delete unused share groups';
+  throw new KafkaError('POLICY_VIOLATION', `the share coordinator stores too many separate ranges of records; ${fix}`);
 }
 
 export function deleteState(situation: Situation): ShareDecision<void> {

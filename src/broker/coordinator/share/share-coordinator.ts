@@ -20,6 +20,7 @@ import type { Offset } from '../runtime/timeline.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {
+  checkNoGrowth,
   checkNotNegative,
   deleteState,
   initializeState,
@@ -32,6 +33,9 @@ import {
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
+
+/** The state batches of one broker, about 50 MB. They outlast sessions, so the leaders' limit does not bound them. */
+const MAX_STATE_BATCHES = 500_000;
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
@@ -65,6 +69,7 @@ export interface ShardSummary {
 export class ShareCoordinator implements Coordinator, Persister {
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
+  readonly #loaded = new Set<ShareShard>();
   readonly #upkeep: BackgroundTasks;
   /**
    * Periodic maintenance starts only when this broker first becomes the leader of a state partition, because a broker
@@ -80,7 +85,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     this.#runtime = new CoordinatorRuntime({
       topic: SHARE_GROUP_STATE_TOPIC,
       serde: shareRecordSerde,
-      buildShard: (ports) => new ShareShard(ports),
+      buildShard: (ports) => new ShareShard(ports, this.#loaded),
       writer,
       clock,
       scheduler,
@@ -126,7 +131,13 @@ export class ShareCoordinator implements Coordinator, Persister {
   async write(key: SharePartitionKey, write: StateWrite): Promise<void> {
     const { clock, onWritten } = this.#options;
     const startMs = clock.monotonic();
-    await this.#decide('write-state', key, (situation) => writeState(situation, write));
+    await this.#decide('write-state', key, (situation) => {
+      const decision = writeState(situation, write);
+      let batchCount = 0;
+      for (const shard of this.#loaded) batchCount += shard.batchCount;
+      if (batchCount >= MAX_STATE_BATCHES) checkNoGrowth(situation.stored!, write);
+      return decision;
+    });
     onWritten(clock.monotonic() - startMs);
   }
 

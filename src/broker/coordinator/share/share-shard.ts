@@ -39,14 +39,25 @@ export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
   /** The state of each share partition, keyed by its coordinator key. */
   readonly states: TimelineMap<string, StoredState>;
+  /** The number of state batches in `states`. */
+  batchCount = 0;
+  readonly #loaded: Set<ShareShard>;
 
-  constructor({ partition, registry }: ShardPorts<ShareRecord>) {
+  /** @param loaded contains this shard while it is loaded */
+  constructor({ partition, registry }: ShardPorts<ShareRecord>, loaded: Set<ShareShard>) {
+    this.#loaded = loaded;
     this.partition = partition.partition;
     this.states = new TimelineMap(registry);
   }
 
-  replay(offset: Offset, _producerId: number, { kind, key, value }: ShareRecord): void {
-    const name = coordinatorKey(key);
+  replay(offset: Offset, _producerId: number, record: ShareRecord): void {
+    const name = coordinatorKey(record.key);
+    this.batchCount -= this.states.get(name)?.state.stateBatches.length ?? 0;
+    this.#replay(offset, name, record);
+    this.batchCount += this.states.get(name)?.state.stateBatches.length ?? 0;
+  }
+
+  #replay(offset: Offset, name: string, { kind, key, value }: ShareRecord): void {
     if (value === null) {
       this.states.delete(name);
       return;
@@ -62,13 +73,22 @@ export class ShareShard implements Shard<ShareRecord> {
     this.states.set(name, after);
   }
 
-  // These methods do nothing, because share state records are never transactional, all state is kept in the timeline
-  // map, and the shard has no waiting requests.
+  onLoaded(): void {
+    this.#loaded.add(this);
+  }
+
+  onUnloaded(): void {
+    this.#loaded.delete(this);
+  }
+
+  onReverted(): void {
+    this.batchCount = 0;
+    for (const { state } of this.states.values()) this.batchCount += state.stateBatches.length;
+  }
+
+  // These methods do nothing, because share state records are never transactional, and the shard has no waiting requests.
   replayEndTransaction(): void {}
-  onLoaded(): void {}
-  onReverted(): void {}
   onStopping(): void {}
-  onUnloaded(): void {}
 }
 
 /** Applies an update to a snapshot. Kafka versions before 4.4 wrote −1 for an unchanged start offset or epoch. */

@@ -3,6 +3,7 @@
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { type PartitionId, partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
+import { nextTurn } from '../../../common/async/sleep.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
@@ -11,6 +12,9 @@ import { checkTopicAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
+
+/** Each acknowledge type takes one byte in a request, but can take microseconds to apply and persist. */
+const MAX_TYPES_PER_TURN = 10_000;
 
 /** The maximum length of a member ID, which is the length of a hyphenated UUID. */
 const MAX_MEMBER_ID = 36;
@@ -91,7 +95,7 @@ export function ledPartition(topic: string, { topicId, partition }: PartitionId,
 }
 
 /** Applies the acknowledgements synchronously. Resolves when all have been persisted or have failed. */
-export function acknowledgeAll(
+export async function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
   context: RequestContext,
@@ -122,7 +126,18 @@ export function acknowledgeAll(
       return { topicId, partition: index, error: toKafkaError(thrown) };
     }
   };
-  return Promise.all(requested.map(acknowledge));
+  const results: Promise<Acknowledged>[] = [];
+  let types = 0;
+  for (const each of requested) {
+    if (types > MAX_TYPES_PER_TURN) {
+      types = 0;
+      await results.at(-1);
+      await nextTurn(broker.shares.ports.clock);
+    }
+    results.push(acknowledge(each));
+    for (const { acknowledgeTypes } of each.batches) types += acknowledgeTypes.length;
+  }
+  return Promise.all(results);
 }
 
 type ErrorFields = { errorCode?: number; errorMessage?: string } & ReturnType<typeof leaderHint>;
