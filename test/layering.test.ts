@@ -242,6 +242,11 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
   ['protocol/index.ts', ['*'], ['protocol', 'cli', 'index.ts']],
   ['node:zlib', ['*'], decompressors],
   ['src/common/records/excerpt.ts', ['uncompressedBatch'], decompressors],
+  [
+    'src/common/records/inline.ts',
+    ['unpackedRecords', 'inlineRecordsFrom'],
+    ['client/messages.ts', 'client/share/acquired-records.ts'],
+  ],
   ['src/client/fetch.ts', ['Fetcher'], fetchers],
   ['src/client/partition-reader.ts', ['PartitionReader'], fetchers],
   ['src/client/schemas-topic.ts', ['readFrom'], fetchers],

@@ -28,6 +28,17 @@ const http = ({ url }, user, method, path, body) =>
     body: body && JSON.stringify(body),
   });
 
+/** Receives from a queue repeatedly without acknowledging anything, and resolves with the HTTP statuses. */
+async function receiveAll(target, user, queue, requests) {
+  const statuses = [];
+  while (statuses.length < requests) {
+    const response = await http(target, user, 'POST', `/queues/${queue}/receive?max=16&wait=3000`);
+    await response.arrayBuffer();
+    statuses.push(response.status);
+  }
+  return statuses;
+}
+
 /** Sends a request, and reads only the start of the response. A WebSocket grants 500 permits. */
 function stall({ url }, user, request) {
   const { hostname, port, host } = new URL(url);
@@ -129,15 +140,16 @@ export function featureRows(corpus) {
     row('queues: 700 MB of jobs that are never acknowledged', 503, async (target, topic) => {
       const batch = zstd([recordOf({ value: Buffer.alloc(1_000_000, 'a') })]);
       await produce(target, users[1], topic, Array(700).fill([batch]));
-      return async (user) => {
-        const statuses = [];
-        for (let i = 0; i < 150; i++) {
-          const response = await http(target, user, 'POST', `/queues/${topic}/receive?max=16&wait=3000`);
-          await response.arrayBuffer();
-          statuses.push(response.status);
-        }
-        return statuses;
-      };
+      return (user) => receiveAll(target, user, topic, 150);
+    }),
+    row('queues: jobs with 9,999 headers that are never acknowledged', 503, async (target, topic) => {
+      const job = recordOf({ headers: Array(9999).fill({ key: '', value: Buffer.alloc(0) }) });
+      await produce(target, users[1], topic, Array(8).fill([zstd(Array(30).fill(job))]));
+      return (user) => receiveAll(target, user, topic, 40);
+    }),
+    row('delayed messages: 99,000 headers', 'MESSAGE_TOO_LARGE', (target, topic) => {
+      const batch = zstd([recordOf({ headers: [...headers, ...Array(99_000).fill({ key: '', value: null })] })]);
+      return (user) => produce(target, user, topic, [Array(27).fill(batch)]);
     }),
     row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
       const config = (subject, length) =>

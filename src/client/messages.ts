@@ -8,7 +8,7 @@ import {
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/scheduling.ts';
-import { inlineRecords } from '../common/records/inline.ts';
+import { unpackedRecords } from '../common/records/inline.ts';
 
 export type MessageBytes = string | Uint8Array;
 
@@ -192,7 +192,7 @@ export function* readRecords({
   const isAborted = abortedTransactions === null ? () => false : abortedFilter(abortedTransactions);
   for (const batch of batches(bytes)) {
     if (!isAborted(batch) && !batch.isControl) {
-      for (const record of inlineRecords(batch)) {
+      for (const record of unpackedRecords(batch)) {
         if (record.offset < fetchOffset) continue;
         if (found.length >= maxMessages) return { records: found, nextOffset: record.offset };
         found.push(record);
@@ -216,7 +216,7 @@ export function abortedFilter(
     while (ahead.length > 0 && ahead[0]!.firstOffset <= batch.lastOffset) producers.add(ahead.shift()!.producerId);
     if (!batch.isTransactional) return false;
     if (!batch.isControl) return producers.has(batch.producerId);
-    const [marker] = inlineRecords(batch);
+    const [marker] = unpackedRecords(batch);
     if (marker !== undefined && controlType(marker) === 'abort') producers.delete(batch.producerId);
     return false;
   };

@@ -2,6 +2,7 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type Record } from '../../../protocol/records/batch.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -25,6 +26,7 @@ const RECEIPTS_KEPT = 10;
 export const BATCH_BYTES = 16 * 1024;
 /** The approximate limits for one step of `Scheduling`, which then takes a few milliseconds. */
 const STEP_MESSAGES = 500;
+const STEP_OBJECTS = 5000;
 const STEP_BYTES = 256 * 1024;
 
 export interface Situation {
@@ -45,6 +47,8 @@ export interface Situation {
  * see the same state, without other requests in between.
  */
 export class Scheduling {
+  /** Whether the batch may need more than one step. */
+  readonly isLarge: boolean;
   readonly #request: SchedulerRequest;
   readonly #batch: BatchView;
   readonly #records: Iterator<Record>;
@@ -55,11 +59,7 @@ export class Scheduling {
     this.#request = request;
     this.#batch = new BatchView(request.batch!);
     this.#records = inlineRecords(this.#batch);
-  }
-
-  /** Whether the batch may need more than one step. */
-  get isLarge(): boolean {
-    return this.#batch.sizeInBytes > STEP_BYTES || this.#batch.count > STEP_MESSAGES;
+    this.isLarge = isLarge(this.#batch);
   }
 
   get isDone(): boolean {
@@ -113,6 +113,13 @@ export class Scheduling {
     for (; this.#storedCount < earlier.storedCount; this.#storedCount++) this.#records.next();
     return earlier.result;
   }
+}
+
+function isLarge(batch: BatchView): boolean {
+  if (batch.sizeInBytes > STEP_BYTES || batch.count > STEP_MESSAGES) return true;
+  let objects = 0;
+  for (const cursor = new RecordCursor(batch); cursor.next(); ) objects += cursor.objects;
+  return objects > STEP_OBJECTS;
 }
 
 /**

@@ -15,6 +15,7 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
 import type { RecordSerde } from '../coordinator/runtime/shard.ts';
+import { MAX_SCHEDULED_HEADERS } from '../log/appends/scheduled-records.ts';
 
 /**
  * The partition to which a scheduled message will be delivered. Using the topic ID distinguishes a recreated topic from
@@ -32,11 +33,14 @@ export interface Payload {
 }
 
 const RECORD_OVERHEAD_BYTES = 64;
+/** A header takes as little as two bytes in a batch, but far more memory and time once it is decoded. */
+const HEADER_OVERHEAD_BYTES = 128;
 
-/** Returns an upper bound on the number of bytes that a message occupies in a record batch. */
+/** Returns the bytes that a message is charged, which are more than it occupies in a record batch. */
 export function sizeOf({ key, value, headers }: Payload): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  for (const header of headers)
+    bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
   return bytes;
 }
 
@@ -98,8 +102,6 @@ export type SchedulerRecord =
 
 const VERSION = 0;
 const { MESSAGE, RECEIPTS, DELIVERY } = SchedulerRecordType;
-/** The limit that also applies to a produced batch. */
-const MAX_HEADERS = 100_000;
 
 const receiptsKey = schedulerSchema('ScheduleReceiptsKey', { ...targetFields, producerId: int64('0') });
 const receiptsValue = schedulerSchema('ScheduleReceiptsValue', {
@@ -178,7 +180,8 @@ export function decodeCopy(key: Buffer | null, value: Buffer | null): ScheduledM
   const reader = new Reader(value);
   reader.slice(2 + 16 + 4 + 8);
   for (let field = 0; field < 2; field++) reader.slice(Math.max(reader.bytesLength(true), 0));
-  if (reader.arrayLength(true, 3) > MAX_HEADERS) throw new DecodeError('a copied message has too many headers');
+  if (reader.arrayLength(true, 3) > MAX_SCHEDULED_HEADERS)
+    throw new DecodeError('a copied message has too many headers');
   const { originalId = -1, ...message } = decodeMessage(value);
   const id = originalId < 0 ? bodyOf(messageKey, VERSION, key).id : originalId;
   // A message without an original ID would not count as a copy.

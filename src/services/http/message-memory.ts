@@ -8,7 +8,6 @@ import { KeyedMutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
-import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { UnpackingTurn } from '../../common/records/unpacker.ts';
 import { messageBytes } from './messages.ts';
@@ -21,6 +20,8 @@ const MIN_POOL_BYTES = 64 * 1024 ** 2;
 const OWN_BYTES = 32 * 1024;
 /** The memory of a message apart from its content: its objects, and its JSON property names. */
 const MESSAGE_BYTES = 512;
+/** The memory of a decoded header, which may take only two bytes in a batch. */
+const HEADER_BYTES = 256;
 const MAX_CONCURRENT_UNPACKING = 8;
 /** How often a stream checks whether the memory that it waits for is free. */
 const POLL_MS = 250;
@@ -35,14 +36,14 @@ export class NoMemory extends KafkaError {
 
 /** The memory of a message that is kept but not sent. */
 export function keptBytes(message: ConsumedMessage): number {
-  return MESSAGE_BYTES + messageBytes(message);
+  return MESSAGE_BYTES + HEADER_BYTES * message.headers.length + messageBytes(message);
 }
 
 /** The memory of a message together with its JSON, in which a control character takes six bytes. */
 export function sentBytes(message: ConsumedMessage): number {
   let controls = controlsIn(message.key) + controlsIn(message.value);
-  for (const { key, value } of message.headers) controls += controlsIn(Buffer.from(key)) + controlsIn(value);
-  return MESSAGE_BYTES + 2 * messageBytes(message) + 5 * controls;
+  for (const { key, value } of message.headers) controls += key.length + controlsIn(value);
+  return keptBytes(message) + messageBytes(message) + 5 * controls;
 }
 
 function controlsIn(bytes: Buffer | null): number {
@@ -53,7 +54,15 @@ function controlsIn(bytes: Buffer | null): number {
 
 /** Replaces a message's buffers with copies, because they keep all the records of their fetch in memory. */
 export function detach(message: ConsumedMessage): void {
-  const own = (bytes: Buffer | null) => bytes && keptCopy(bytes);
+  let size = (message.key?.length ?? 0) + (message.value?.length ?? 0);
+  for (const { value } of message.headers) size += value?.length ?? 0;
+  const copy = Buffer.allocUnsafeSlow(size);
+  let end = 0;
+  const own = (bytes: Buffer | null): Buffer | null => {
+    const start = end;
+    end += bytes?.copy(copy, start) ?? 0;
+    return bytes && copy.subarray(start, end);
+  };
   const headers = message.headers.map(({ key, value }) => ({ key, value: own(value) }));
   Object.assign(message, { key: own(message.key), value: own(message.value), headers });
 }
@@ -183,9 +192,14 @@ export class MessageMemory implements Memory {
     return { messages, bytes };
   }
 
-  /** An empty pool has room for anything, because an oversized message could otherwise never be sent. */
+  /**
+   * An empty pool has room for anything, because an oversized message could otherwise never be sent. A client that holds
+   * nothing may overfill the pool, so that a few stalled clients cannot stop all others.
+   */
   #fits(bytes: number): boolean {
-    return !this.#isClosed && (this.#pool.used === 0 || this.#pooled(bytes) <= this.#pool.available(this.#client));
+    const { used, capacity } = this.#pool;
+    const room = this.#pool.heldBy(this.#client) === 0 ? 2 * capacity - used : this.#pool.available(this.#client);
+    return !this.#isClosed && (used === 0 || this.#pooled(bytes) <= Math.max(0, room));
   }
 
   #change(bytes: number): void {

@@ -99,6 +99,17 @@ test('a client cannot schedule an unlimited number of messages by sending batche
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
 });
 
+test('a scheduled record can have 1,000 headers, which are charged as objects', async () => {
+  const broker = await start({ 'samsa.scheduler.max.bytes': '100000' });
+  const send = async (count: number) => {
+    const record = recordWith({ 'samsa-delay-ms': String(HOUR_MS) });
+    const headers = [...record.headers, ...Array(count).fill({ key: '', value: null })];
+    return (await produce(broker, buildBatch([{ ...record, headers }]))).errorCode;
+  };
+  const { MESSAGE_TOO_LARGE, NONE, POLICY_VIOLATION } = ErrorCode;
+  expect([await send(1001), await send(1000), await send(1000)]).toEqual([MESSAGE_TOO_LARGE, NONE, POLICY_VIOLATION]);
+});
+
 test('cancellations under invented producer IDs leave room for other topics', async () => {
   const broker = await start({ 'samsa.scheduler.max.messages': '400' });
   await broker.createTopic('other');

@@ -1,9 +1,11 @@
 /** Every API charges the messages that it holds to their client, and gives that memory back (ADR 0149). */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
+import { inlineRecords } from '../../../src/common/records/inline.ts';
+import { keptBytes, MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
 import * as api from '../../support/apis.ts';
 import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
@@ -164,6 +166,19 @@ test("a client's reads are decompressed one at a time", async () => {
   resume();
   expect((await Promise.all(reads)).map(({ status }) => status)).toEqual([200, 200, 200]);
   expect(concurrent).toBe(1);
+});
+
+test('empty headers are charged as objects, and the broker never decodes more than 10,000 of them', () => {
+  const record = { timestamp: 0, key: null, value: null, headers: Array(10_001).fill({ key: '', value: null }) };
+  expect(keptBytes({ ...record, topic: 't', partition: 0, offset: 0 })).toBeGreaterThan(2_000_000);
+  expect(() => inlineRecords(new BatchView(buildBatch([record]))).next()).toThrow('more than 10000 headers');
+});
+
+test('clients that have filled the pool do not keep a large message from another', () => {
+  const pools = new MessagePools(0, new SystemClock());
+  for (const stalled of ['a', 'b', 'c'].map((client) => pools.open(client))) while (stalled.grow(2 ** 20));
+  const other = pools.open('other');
+  expect([other.grow(2 ** 23), other.grow(2 ** 23)]).toEqual([true, false]);
 });
 
 test('memory that is released while messages are being sent stays charged until they have been sent', async () => {

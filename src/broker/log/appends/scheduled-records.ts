@@ -17,6 +17,7 @@ export const SCHEDULE_HEADER_KEYS = [DELAY_HEADER, DELIVER_AT_HEADER].map((key) 
  */
 const MAX_RECORDS = 20_000;
 const MAX_OBJECTS = 100_000;
+export const MAX_SCHEDULED_HEADERS = 1000;
 const MAX_BYTES = 16 * 1024 ** 2;
 /** The limit for a compressed batch, which costs its sender nothing, unless the topic allows larger batches. */
 const MAX_DECOMPRESSED_BYTES = 4 * 1024 ** 2;
@@ -90,6 +91,9 @@ export function splitScheduled(
       const why = `exceeds max.message.bytes (${maxMessageBytes})`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);
     }
+    // The count includes the record itself and its schedule header.
+    if (cursor.objects - 2 > MAX_SCHEDULED_HEADERS)
+      throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record can have at most ${MAX_SCHEDULED_HEADERS} headers`);
     objects += cursor.objects;
     if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS) {
       const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;

@@ -4,7 +4,7 @@ import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/scheduler.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { detach, NoMemory } from '../message-memory.ts';
+import { detach, keptBytes, NoMemory } from '../message-memory.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
 import type { MessageReader, ReadLimits } from '../topic-reader.ts';
@@ -87,7 +87,7 @@ export async function search(
     const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
     memory.shrink(heldBytes);
-    heldBytes = piece.reduce((sum, each) => sum + messageBytes(each), foundBytes);
+    heldBytes = [...found, ...piece].reduce((sum, each) => sum + keptBytes(each), 0);
     if (!memory.grow(heldBytes)) throw new NoMemory();
     for (let at = 0; at < piece.length; ) {
       for (const isMatch of await examine(piece.slice(at))) {
