@@ -19,7 +19,7 @@ export interface DeadRecords {
 }
 
 /** The size of `SharePorts.runs`. A run takes about 250 bytes, but a client needs only one byte to create it. */
-export const MAX_RUNS = 250_000;
+export const MAX_RUNS = 100_000;
 
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
