@@ -163,7 +163,9 @@ function storedBytes(batch: BatchView): Buffer {
   if (!isCompressedLegacy(batch)) return batch.bytes();
   const { baseOffset, lastOffsetDelta, compression, timestampType } = batch;
   const messages = batch.legacyMessages().map((each) => ({ ...each, offsetDelta: each.offset - baseOffset }));
-  return buildBatch(messages, { baseOffset, lastOffsetDelta, compression, timestampType });
+  // At gzip's default level, 2 MiB of some data take half a second.
+  const level = compression === 'gzip' ? { level: 1 } : {};
+  return buildBatch(messages, { baseOffset, lastOffsetDelta, compression, timestampType, ...level });
 }
 
 export interface MirrorAppend {
@@ -189,15 +191,18 @@ export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, 
       yield { records: join(parts, bytes), baseOffset, nextOffset };
       [parts, bytes, workBytes, baseOffset] = [[], 0, 0, nextOffset];
     }
-    parts.push(part.records);
-    bytes += part.records.length;
+    const records = part.records();
+    parts.push(records);
+    bytes += records.length;
     workBytes += part.workBytes;
     ({ nextOffset } = part);
   }
   if (parts.length > 0) yield { records: join(parts, bytes), baseOffset, nextOffset };
 }
 
-interface Part extends MirrorAppend {
+interface Part extends Omit<MirrorAppend, 'records'> {
+  /** Called only after the previous append, because it may have to convert the batch. */
+  readonly records: () => Buffer;
   /** See `checkSourceBatch`. */
   readonly workBytes: number;
 }
@@ -208,7 +213,7 @@ function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: n
     const workBytes = checkSourceBatch(batch);
     const { baseOffset, nextOffset } = batch;
     if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
-    yield { records: storedBytes(batch), baseOffset, nextOffset, workBytes };
+    yield { records: () => storedBytes(batch), baseOffset, nextOffset, workBytes };
     offset = nextOffset;
   }
   yield* emptyBatches(offset, skipTo);
@@ -219,7 +224,7 @@ function* emptyBatches(from: number, to: number): Generator<Part> {
   for (let baseOffset = from; baseOffset < to; baseOffset += MAX_APPEND_OFFSETS) {
     const nextOffset = Math.min(to, baseOffset + MAX_APPEND_OFFSETS);
     const records = buildBatch([], { baseOffset, lastOffsetDelta: nextOffset - baseOffset - 1 });
-    yield { records, baseOffset, nextOffset, workBytes: records.length };
+    yield { records: () => records, baseOffset, nextOffset, workBytes: records.length };
   }
 }
 

@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { mirrorAppends } from '../../protocol/mirror.ts';
-import { allBatches, records } from '../../protocol/records/batch.ts';
+import { allBatches, BATCH_HEADER_BYTES, records } from '../../protocol/records/batch.ts';
 import type { NewRecord } from '../../protocol/records/record.ts';
 import { buildLegacy, type LegacyOptions } from '../support/legacy-messages.ts';
 
@@ -44,4 +44,16 @@ test.each([
   ['offsets that a batch cannot span', [0, 2 ** 31]],
 ])('a compressed legacy message with %s is refused', (_, deltas) => {
   expect(() => copied(deltas.map(recordAt), { magic: 1 })).toThrow('refusing to copy the legacy message');
+});
+
+test('large legacy messages are converted one per append, at the fastest gzip level', () => {
+  const large = [{ ...recordAt(0), value: Buffer.alloc(1024 ** 2) }];
+  const wrappers = [0, 1].map((baseOffset) => buildLegacy(large, { magic: 1, compression: 'gzip', baseOffset }));
+  const source = allBatches(Buffer.concat(wrappers));
+  const decoded = vi.spyOn(source[1]!, 'legacyMessages');
+  const [first] = mirrorAppends(source, 0);
+  // The second one has only been checked.
+  expect(decoded).toHaveBeenCalledTimes(1);
+  // The XFL field of the gzip header (RFC 1952).
+  expect(first!.records[BATCH_HEADER_BYTES + 8]).toBe(4);
 });
