@@ -6,7 +6,10 @@ export const isWindows = process.platform === 'win32';
 /** `npm run test:compat -- windows-tests` sets the variable. */
 export const isWine = process.env.SAMSA_TEST_WINE === '1';
 
-/** Windows has `tar` and `curl`, but Wine has neither. */
+/**
+ * Windows has `tar` and `curl`, but Wine has neither.
+ * @alias
+ */
 export const lacksTarAndCurl = isWine;
 
 /** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
