@@ -157,7 +157,12 @@ export class SharePartition {
     const settings = this.#isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
     const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
     if (this.#failure !== undefined) return;
+    const { runs } = this.#ports;
+    const { client } = this.group;
+    if (runs.heldBy(client) > 0 && stateBatches.length > FREE_RUNS + runs.available(client))
+      throw new KafkaError('POLICY_VIOLATION', `${client} must first complete records in its other partitions`);
     this.#window = new Window(first, stateBatches);
+    this.#charge();
     this.#stateEpoch = stateEpoch;
     this.#storedStartOffset = startOffset;
     // Persist the start offset. Otherwise, the next leader would apply the `latest` reset strategy again and skip the
@@ -214,10 +219,12 @@ export class SharePartition {
     return this.#planner.next(this.#window, this.partition, this.#fetchSettings(), maxRecords);
   }
 
-  /** Once the client's share of runs is used up, new records are delivered one batch at a time. */
+  /** Once the client's share of runs is used up, new records are delivered only while the window has free runs. */
   #fetchSettings(): ShareGroupSettings {
     const settings = this.group.settings();
-    return this.#ports.runs.available(this.group.client) > 0 ? settings : { ...settings, maxRecordLocks: 1 };
+    if (this.#ports.runs.available(this.group.client) > 0) return settings;
+    const { size, runs } = this.#window;
+    return { ...settings, maxRecordLocks: Math.min(settings.maxRecordLocks, size + FREE_RUNS - runs.length) };
   }
 
   #charge(): void {
@@ -310,7 +317,9 @@ export class SharePartition {
     }
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     // The oldest record can always be split off, because completing it is what frees runs.
-    const forOldest = acknowledgements[0]!.firstOffset <= this.#window.startOffset && acknowledgements.length === 1;
+    const [{ startOffset }, first] = [this.#window, acknowledgements[0]!];
+    const isCompleted = first.type === AcknowledgeType.ACCEPT && first.lastOffset === lastOffset;
+    const forOldest = (isCompleted ? first.firstOffset : lastOffset) <= startOffset;
     const spareRuns = Math.max(this.#ports.runs.available(this.group.client), Number(forOldest));
     const maxRuns = Math.max(this.#window.runs.length, FREE_RUNS) + spareRuns;
     const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {

@@ -183,7 +183,7 @@ export class Window {
         }
         append(runs, edited);
         if (runs.length > maxRuns) {
-          const why = 'the broker tracks too many separate ranges of records for this client';
+          const why = 'the broker tracks too many separate ranges of records';
           throw new KafkaError('POLICY_VIOLATION', `${why}; acknowledge the oldest records first`);
         }
         from = to + 1;

@@ -452,8 +452,8 @@ export class ShareSession {
   #refused(list: readonly Acknowledgement[], error: KafkaError): boolean {
     const isNotLed = NOT_LED.includes(error.error);
     const isRepeated = !isNotLed && isRetriable(error.error);
-    // Resend the acknowledgements one at a time, so that a single expired lock does not cause the others to fail.
-    const isSplit = error.error === 'INVALID_RECORD_STATE' && list.length > 1;
+    // Resend the acknowledgements one at a time, so that a single one that is refused does not cause the others to fail.
+    const isSplit = ['INVALID_RECORD_STATE', 'POLICY_VIOLATION'].includes(error.error) && list.length > 1;
     if (isRepeated || isSplit) {
       for (const each of list) each.isAlone ||= isSplit;
       this.#waiting.unshift(...list);

@@ -11,7 +11,7 @@ import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
 import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
 import * as api from '../../support/apis.ts';
 import { ACCEPT, deliveredBy, GAP, partitionsOf, REJECT, RELEASE, RENEW } from '../../support/share-member.ts';
-import { LOCK_MS, Scene, TOPIC } from './scene.ts';
+import { GROUP, LOCK_MS, Scene, TOPIC } from './scene.ts';
 
 const STRICT = { shareAcquireMode: 1 };
 const LONG = { maxWaitMs: 300_000 };
@@ -30,7 +30,7 @@ describe('the limits on separate ranges of records', () => {
     Scene.of({}, async (scene) => {
       const open = vi.spyOn(SharePartitions.prototype, 'open');
       onTestFinished(() => open.mockRestore());
-      await scene.produce(400, 10, 10);
+      await scene.produce(400, 20, 10);
       const member = await scene.member();
       expect(await member.take({ maxRecords: 1 })).toBe('0-399#1');
       const { runs } = (open.mock.contexts[0] as SharePartitions).ports;
@@ -43,10 +43,29 @@ describe('the limits on separate ranges of records', () => {
       expect(await member.say(...others, [200, 399, ACCEPT])).toBe('NONE');
       expect(runs.used).toBe(0);
       runs.capacity = 0;
-      expect(await member.take()).toBe('400-409#1');
+      expect(await member.take()).toBe('400-419#1');
     }));
 
-  it('keep a full share coordinator from storing more of them', () =>
+  it('apply to the ranges that a new session loads', () =>
+    Scene.of({}, async (scene) => {
+      const open = vi.spyOn(SharePartitions.prototype, 'open');
+      onTestFinished(() => open.mockRestore());
+      await scene.produce(400);
+      const first = await scene.member();
+      await first.take();
+      await first.say(...alternating);
+      await first.acknowledge({}, { shareSessionEpoch: -1 });
+      await scene.world.sleep(1000);
+      const { runs } = (open.mock.contexts[0] as SharePartitions).ports;
+      const { client } = open.mock.calls[0]![0];
+      runs.take(client, runs.capacity);
+      const second = await scene.member();
+      expect(await second.take({ maxWaitMs: 1000 })).not.toContain('#');
+      runs.release(client, runs.capacity);
+      expect(await second.take({ maxWaitMs: 1000 })).toContain('0-0#2');
+    }));
+
+  it('keep a group that has its share of the share coordinator from storing more of them', () =>
     Scene.of({}, async (scene) => {
       const replay = vi.spyOn(ShareShard.prototype, 'replay');
       onTestFinished(() => replay.mockRestore());
@@ -56,7 +75,8 @@ describe('the limits on separate ranges of records', () => {
       await member.say(...alternating);
       const shard = replay.mock.contexts[0] as ShareShard;
       expect(shard.batchCount).toBe(100);
-      shard.batchCount += 500_000;
+      expect([...shard.groupBatches]).toEqual([[GROUP, 100]]);
+      shard.groupBatches.set(GROUP, 50_000);
       expect(await member.say([301, 301, ACCEPT])).toBe('POLICY_VIOLATION');
       expect(await member.say([0, 0, RELEASE])).toBe('NONE');
       expect(await member.say([2, 2, ACCEPT])).toBe('NONE');

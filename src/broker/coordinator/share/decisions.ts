@@ -82,15 +82,18 @@ export function writeState(situation: Situation, write: StateWrite): ShareDecisi
 }
 
 /**
- * Refuses a write that adds state batches to a share partition that has many. Its oldest record can always be completed,
- * because that is what removes them.
+ * Refuses a write that adds more state batches than its group has to spare. The oldest record can always be
+ * completed, because that is what removes them.
  * @throws POLICY_VIOLATION
  */
-export function checkNoGrowth({ state }: StoredState, write: StateWrite): void {
+export function checkGrowth({ state }: StoredState, write: StateWrite, spareBatches: () => number): void {
+  const [stored, added] = [state.stateBatches, write.stateBatches];
+  // A batch can split another one in two.
+  const most = stored.length + 2 * added.length;
   const { startOffset } = furthest(write, state);
-  const forOldest = write.stateBatches.length === 1 && write.stateBatches[0]!.firstOffset <= startOffset;
-  const after = combineBatches([...state.stateBatches, ...write.stateBatches], startOffset).length;
-  if (forOldest || after <= Math.max(state.stateBatches.length, FREE_BATCHES)) return;
+  if (most <= FREE_BATCHES || (added.length === 1 && added[0]!.firstOffset <= startOffset)) return;
+  const allowed = Math.max(FREE_BATCHES, stored.length + spareBatches());
+  if (most <= allowed || combineBatches([...stored, ...added], startOffset).length <= allowed) return;
   const fix = 'acknowledge the oldest records first, or delete unused share groups';
   throw new KafkaError('POLICY_VIOLATION', `the share coordinator stores too many separate ranges of records; ${fix}`);
 }

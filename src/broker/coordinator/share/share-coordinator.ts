@@ -3,11 +3,13 @@
  * times each record has been delivered. This state is kept in the __share_group_state partitions that this broker
  * leads.
  */
+
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -20,7 +22,7 @@ import type { Offset } from '../runtime/timeline.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {
-  checkNoGrowth,
+  checkGrowth,
   checkNotNegative,
   deleteState,
   initializeState,
@@ -36,6 +38,8 @@ import { ShareShard, type StoredState } from './share-shard.ts';
 
 /** The state batches of one broker, about 50 MB. They outlast sessions, so the leaders' limit does not bound them. */
 const MAX_STATE_BATCHES = 500_000;
+/** One group may have this fraction of the free batches, which a leader loads or releases in about 100 ms. */
+const GROUP_SHARE = 1 / 12;
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
@@ -133,12 +137,18 @@ export class ShareCoordinator implements Coordinator, Persister {
     const startMs = clock.monotonic();
     await this.#decide('write-state', key, (situation) => {
       const decision = writeState(situation, write);
-      let batchCount = 0;
-      for (const shard of this.#loaded) batchCount += shard.batchCount;
-      if (batchCount >= MAX_STATE_BATCHES) checkNoGrowth(situation.stored!, write);
+      checkGrowth(situation.stored!, write, () => this.#spareBatches(key.groupId));
       return decision;
     });
     onWritten(clock.monotonic() - startMs);
+  }
+
+  #spareBatches(groupId: string): number {
+    const group = textKey(groupId);
+    let spare = GROUP_SHARE * MAX_STATE_BATCHES;
+    for (const { batchCount, groupBatches } of this.#loaded)
+      spare -= GROUP_SHARE * batchCount + (groupBatches.get(group) ?? 0);
+    return Math.max(0, spare);
   }
 
   delete(key: SharePartitionKey): Promise<void> {

@@ -1,4 +1,5 @@
 /** The state of one __share_group_state partition, as managed by the coordinator runtime. */
+import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
 import { coordinatorKey } from './coordinator-key.ts';
@@ -41,6 +42,8 @@ export class ShareShard implements Shard<ShareRecord> {
   readonly states: TimelineMap<string, StoredState>;
   /** The number of state batches in `states`. */
   batchCount = 0;
+  /** The same number for each group that has any, keyed by `textKey`. */
+  readonly groupBatches = new Map<string, number>();
   readonly #loaded: Set<ShareShard>;
 
   /** @param loaded contains this shard while it is loaded */
@@ -52,9 +55,18 @@ export class ShareShard implements Shard<ShareRecord> {
 
   replay(offset: Offset, _producerId: number, record: ShareRecord): void {
     const name = coordinatorKey(record.key);
-    this.batchCount -= this.states.get(name)?.state.stateBatches.length ?? 0;
+    this.#count(this.states.get(name), -1);
     this.#replay(offset, name, record);
-    this.batchCount += this.states.get(name)?.state.stateBatches.length ?? 0;
+    this.#count(this.states.get(name), 1);
+  }
+
+  #count(stored: StoredState | undefined, sign: 1 | -1): void {
+    if (stored === undefined || stored.state.stateBatches.length === 0) return;
+    const [group, change] = [textKey(stored.key.groupId), sign * stored.state.stateBatches.length];
+    const count = (this.groupBatches.get(group) ?? 0) + change;
+    this.batchCount += change;
+    if (count > 0) this.groupBatches.set(group, count);
+    else this.groupBatches.delete(group);
   }
 
   #replay(offset: Offset, name: string, { kind, key, value }: ShareRecord): void {
@@ -83,7 +95,8 @@ export class ShareShard implements Shard<ShareRecord> {
 
   onReverted(): void {
     this.batchCount = 0;
-    for (const { state } of this.states.values()) this.batchCount += state.stateBatches.length;
+    this.groupBatches.clear();
+    for (const stored of this.states.values()) this.#count(stored, 1);
   }
 
   // These methods do nothing, because share state records are never transactional, and the shard has no waiting requests.

@@ -94,7 +94,7 @@ export function ledPartition(topic: string, { topicId, partition }: PartitionId,
   return found;
 }
 
-/** Applies the acknowledgements synchronously. Resolves when all have been persisted or have failed. */
+/** Applies the acknowledgements, in one turn unless there are very many. Resolves when all are persisted or have failed. */
 export async function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
@@ -131,7 +131,6 @@ export async function acknowledgeAll(
   for (const each of requested) {
     if (types > MAX_TYPES_PER_TURN) {
       types = 0;
-      await results.at(-1);
       await nextTurn(broker.shares.ports.clock);
     }
     results.push(acknowledge(each));
