@@ -113,6 +113,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly isFromBroker: boolean;
   /** See `BatchGroup`. */
   needsWorkers = false;
+  inlineBytes = 0;
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;

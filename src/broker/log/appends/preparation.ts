@@ -66,7 +66,12 @@ const PREPARED_AGAIN_BYTES = 1024 ** 2;
 export interface BatchGroup {
   /** Set when a small batch has expanded too much. The others skip the attempt, which is at its most expensive then. */
   needsWorkers: boolean;
+  /** The decompressed size of the batches that were prepared on the event loop. */
+  inlineBytes: number;
 }
+
+/** Checking this many bytes of empty headers takes some 30 ms. */
+const MAX_GROUP_INLINE_BYTES = 1024 ** 2;
 
 export interface PreparationOptions {
   readonly executor: Executor;
@@ -123,14 +128,15 @@ export class Preparation {
         this.#failure = refusal;
       }
     };
-    if (isSmall && sender?.group?.needsWorkers !== true) {
+    const { group = { needsWorkers: false, inlineBytes: 0 } } = sender ?? {};
+    if (isSmall && !group.needsWorkers && group.inlineBytes < MAX_GROUP_INLINE_BYTES) {
       try {
-        const made = tryHere(preparation, input);
+        const made = tryHere(preparation, { ...input, group });
         if (made !== undefined) {
           keep(made);
           return;
         }
-        if (sender?.group !== undefined) sender.group.needsWorkers = true;
+        group.needsWorkers = true;
       } catch (error) {
         this.#failure = error;
         return;

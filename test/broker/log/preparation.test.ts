@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
+import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+
+test('the small batches of one request expand to about 1 MiB on the event loop, and the rest go to workers', () => {
+  const records = buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(200_000) }], { compression: 'gzip' });
+  const input = { records, origin: 'client', config: defaultLogConfig, nowMs: 0, name: 'a-0' } as const;
+  const { signal } = new AbortController();
+  const options = {
+    executor: { run: () => new Promise(() => {}) } as never,
+    signal: () => signal,
+    sender: { group: { needsWorkers: false, inlineBytes: 0 } },
+  };
+  const preparations = Array.from({ length: 27 }, () => Preparation.begin(input, options)!);
+  expect(preparations.filter(({ done }) => done === undefined)).toHaveLength(6);
+});
