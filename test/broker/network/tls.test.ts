@@ -53,7 +53,8 @@ async function clientHello(): Promise<Buffer> {
 
 describe('a stalled handshake', () => {
   test('is dropped, oldest first, when a new connection arrives while 1,024 handshakes are in progress', async () => {
-    const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
+    // The clock stands still, so that no handshake times out while a slow machine is still connecting.
+    const { server, port, warnings } = await startServer(echo, { listeners: [ssl], clock: new SimulatedClock() });
     const clients: TestClient[] = [];
     // Connect in batches, because macOS and Windows queue at most 128 or 200 connections for a listener.
     while (clients.length < 1024) {
