@@ -64,7 +64,7 @@ const PREPARED_AGAIN_BYTES = 1024 ** 2;
 
 /** Shared by the batches of one request, which are all started in the same turn of the event loop. */
 export interface BatchGroup {
-  /** Set when a small batch has expanded too much. The others skip the attempt, which is at its most expensive then. */
+  /** Set when a small batch has expanded too much, or failed. The others skip the attempt, which is at its most expensive then. */
   needsWorkers: boolean;
   /** The decompressed size of the batches that were prepared on the event loop. */
   inlineBytes: number;
@@ -138,6 +138,8 @@ export class Preparation {
         }
         group.needsWorkers = true;
       } catch (error) {
+        // The bytes of a failed decompression are not counted.
+        group.needsWorkers = true;
         this.#failure = error;
         return;
       }
