@@ -43,10 +43,15 @@ export function runTrial(setup: Setup, reference: Reference, trial: Trial): Prom
     const read = (): Promise<Records> => readRecords(run, reference.records.keys());
     const difference = (records: Records): Difference => compare(reference.records, records, reference.comparison);
     // An application may keep pending output elsewhere, as in an outbox table, and send it after committing.
-    if (difference(await read()).missing.length > 0) await run.process(undefined, run.idleMs);
+    const isIncomplete = async (): Promise<boolean> => difference(await read()).missing.length > 0;
+    if (await isIncomplete()) await run.process(undefined, run.idleMs);
     await run.stop();
+    // After a pause, each instance may have its own outbox, and Samsa has stopped one of them early.
+    const isPause = trial.fault === 'pause';
+    const instances = isPause ? ([1, 2] as const) : ([1] as const);
+    if (isPause) for (const instance of instances) if (await isIncomplete()) await runUntilIdle(run, instance);
     const { check, exactlyOnce = false } = setup.flags;
-    const log = check === undefined ? undefined : await failureOfCheck(run, check);
+    const log = check === undefined ? undefined : await failureOfCheck(run, check, instances);
     const records = await read();
     notes.push(...remarksOn(run, reference, records));
     if (log !== undefined) return { ...outcome, status: 'failed', problem: 'check-failed', log };
@@ -60,16 +65,25 @@ export function runTrial(setup: Setup, reference: Reference, trial: Trial): Prom
  * Resolves to the output of a check that fails. The application may only have been stopped too early, as before an
  * outbox was swept, so it runs once more until it is idle.
  */
-async function failureOfCheck(run: Run, check: string): Promise<readonly string[] | undefined> {
+async function failureOfCheck(
+  run: Run,
+  check: string,
+  instances: readonly (1 | 2)[],
+): Promise<readonly string[] | undefined> {
   const { exit, log } = await run.shell(check);
   if (exit === 0) return undefined;
   await run.act('the check fails');
-  await restart(run);
-  await run.process(undefined, run.idleMs);
-  await run.stop();
+  for (const instance of instances) await runUntilIdle(run, instance);
   if ((await run.shell(check)).exit !== 0) return log;
   run.notes.push('the check passed only after another restart and more time; raise --settle');
   return undefined;
+}
+
+async function runUntilIdle(run: Run, instance: 1 | 2): Promise<void> {
+  await run.act('restart');
+  await run.start(instance);
+  await run.process(undefined, run.idleMs);
+  await run.stop();
 }
 
 /** What the comparison does not count as a failure, but a reader should know. */
@@ -92,13 +106,16 @@ function expectNormalEnd({ app, history }: Run): void {
 }
 
 /** Restarts the application whenever it crashes or stalls, as a supervisor would. Resolves to whether it finished. */
-async function recover(run: Run, { goal }: Reference): Promise<boolean> {
+async function recover(run: Run, { goal, profile }: Reference): Promise<boolean> {
+  const onlyProduces = profile.steps.every(({ step }) => step !== 'fetch');
   for (let restarts = 0; ; restarts++) {
     const ending = await run.process();
     if (ending === 'timed out' && run.history.hasStarted) {
       // Slowness is not proof of a bug.
       throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.app.log);
     }
+    // An application that only produces may have nothing left to send. Its records decide.
+    if (ending === 'timed out' && onlyProduces) return true;
     const isCleanEnd = ending === 'idle' || (ending === 'exited' && run.app.exit === 0);
     if (ending === 'caught up' || (isCleanEnd && goal.size === 0)) return true;
     const what = ending === 'exited' ? endOf(run.app) : 'stalled';
