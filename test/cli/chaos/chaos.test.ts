@@ -75,7 +75,7 @@ test('output that varies between runs is not blamed on a fault, and the varying 
   expect(stderr).toContain('--ignore value.pid\n');
 });
 
-test('the command finds a database write that is not idempotent, with --before and --check', () => {
+test('the command finds a database write that is not idempotent, with --before and --check', { tags: ['long'] }, () => {
   const env = { ...process.env, DATABASE: join(home, 'database') };
   const before = shellLine(script("fs.writeFileSync(process.env.DATABASE, '')"));
   const check = shellLine(script("assert.equal(fs.readFileSync(process.env.DATABASE, 'utf8'), 'first last ')"));
