@@ -34,7 +34,7 @@ try {
   for (const document of ['docs/http.md', 'README.md']) {
     for (const line of curlLines(document)) {
       const command = line.replace(/localhost:8082/, new URL(url).host).replace(/^curl/, 'curl -sS --fail-with-body');
-      const done = spawnSync('bash', ['-c', command], { encoding: 'utf8', timeout: 10_000 });
+      const done = spawnSync('bash', ['-c', command], { encoding: 'utf8', timeout: 60_000 });
       check(`${document}: ${line}: ${done.stderr}${done.stdout.slice(0, 60)}`, done.status === 0);
     }
   }

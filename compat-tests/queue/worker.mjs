@@ -41,7 +41,11 @@ async function runAgainst(name, start) {
     }
   };
   try {
-    await Promise.all(Object.entries(workerScenarios(name, broker.address, admin, queues)).map(run));
+    // The first scenario checks that a closing worker leaves its group, for which a worker allows only 2 s. So it runs
+    // after the others, whose start keeps the machine busy.
+    const [first, ...others] = Object.entries(workerScenarios(name, broker.address, admin, queues));
+    await Promise.all(others.map(run));
+    await run(first);
   } finally {
     clearTimeout(timer);
     await Promise.all(queues.map((each) => each.close({ force: true })));
