@@ -97,8 +97,8 @@ async function expectBug(client, design) {
     let reproduced = 0;
     for (let i = 0; i < replays; i++) {
       const { code, runs, stderr } = await inShell(failure.replay);
-      if (code === 1 && runs[0].problem === problem) reproduced++;
-      else console.log(`# replay ${i + 1} exited with ${code}: ${JSON.stringify(runs[0] ?? stderr)}`);
+      if (code === 1 && runs.at(-1).problem === problem) reproduced++;
+      else console.log(`# replay ${i + 1} exited with ${code}: ${JSON.stringify(runs.at(-1) ?? stderr)}`);
     }
     console.log(`# ${reproduced} of ${replays}`);
     assert.ok(reproduced >= 0.9 * replays, `${reproduced} of ${replays}`);

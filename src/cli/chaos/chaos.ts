@@ -9,7 +9,7 @@ import { sentence } from '../sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from '../stop-signals.ts';
 import { explain, type RunResult } from './explain.ts';
 import { type ChaosFlags, type Setup, UntestableError } from './options.ts';
-import { checkTrialId, plan, trialOf } from './plan.ts';
+import { checkTrialId, plan, replay } from './plan.ts';
 import { shellLine } from './process-tree.ts';
 import { agreed, type Reference, runReference } from './reference.ts';
 import { conclusion, failureLines, junitXml, type Report, section } from './report.ts';
@@ -76,7 +76,7 @@ async function runAll(setup: Setup, progress: Output, runs: RunResult[]): Promis
   const reference = agreed(await runReference(setup, false), await runReference(setup, true));
   progress.line(`${progress.style(...MARKS.passed)} ${describeReference(reference)}`);
   const { profile } = reference;
-  const trials = flags.replay === undefined ? plan(profile, flags.runs) : [trialOf(profile, flags.replay)];
+  const trials = flags.replay === undefined ? plan(profile, flags.runs) : replay(profile, flags.replay, flags.runs);
   if (!profile.signals) progress.line('Windows cannot send SIGTERM or pause a process, so those faults are left out');
   for (const [index, trial] of trials.entries()) {
     const startedMs = clock.monotonic();

@@ -30,7 +30,7 @@ export function addChaosCommand(program: Command): void {
     .option('--before <command>', 'a shell command that resets side effects before each run')
     .optionsGroup('Runs:')
     .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', positive)
-    .addOption(new Option('--replay <fault>', 'inject only this fault, as printed by a failure').conflicts('runs'))
+    .option('--replay <fault>', 'inject only this fault, as printed by a failure, in up to 8 runs or --runs')
     .option('--keep-going', 'continue after a failure')
     .option('--settle <time>', 'how long the application must be silent to count as finished (default: 1s)', duration)
     .option('--timeout <time>', 'how long it may take to process the input (default: 60s)', duration)

@@ -104,6 +104,14 @@ export function checkTrialId(id: string): void {
   throw new UntestableError(`--replay ${id} is invalid. Use one of ${kinds.map((kind) => `${kind}:N`).join(', ')}`);
 }
 
+/**
+ * Repeats one trial, because a bug may also depend on a race inside the client. By default, one that shows in 4 of 10
+ * runs is missed in 1 of 60 replays.
+ */
+export function replay(profile: Profile, id: string, runs = 8): Trial[] {
+  return Array.from({ length: runs }, () => trialOf(profile, id));
+}
+
 export function trialOf(profile: Profile, id: string): Trial {
   const [fault, moment, nth] = id.split(':');
   const found = firstRound(profile).find((trial) => trial.fault === fault && trial.moment === moment);

@@ -57,7 +57,7 @@ test("a topic counts as Kafka Streams' state only if it is named after the group
 });
 
 test('a duplicate is reported, and fails only with --exactly-once', async () => {
-  const flags = { replay: 'kill:before-commit:1', json: true };
+  const flags = { replay: 'kill:before-commit:1', runs: 1, json: true };
   const duplicates = [{ topic: 'invoices', key: 'first' }];
   const tolerant = await run(application('correct'), flags);
   expect([tolerant.code, JSON.parse(tolerant.stdout)]).toMatchObject([0, { status: 'passed', runs: [{ duplicates }] }]);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkTrialId, type Profile, plan, trialOf } from '../../../src/cli/chaos/plan.ts';
+import { checkTrialId, type Profile, plan, replay, trialOf } from '../../../src/cli/chaos/plan.ts';
 
 const fetch = { step: 'fetch', api: 'Fetch', topic: 'in', count: 1 } as const;
 const produce = { step: 'produce', api: 'Produce', topic: 'out', count: 10 } as const;
@@ -29,7 +29,8 @@ test('further runs spread over the moments that the reference runs had', () => {
 test('the ID of each trial replays it', () => {
   for (const trial of plan(pipeline, 50)) {
     checkTrialId(trial.id);
-    expect(trialOf(pipeline, trial.id)).toEqual(trial);
+    expect(replay(pipeline, trial.id)).toEqual(Array(8).fill(trial));
+    expect(replay(pipeline, trial.id, 1)).toEqual([trial]);
   }
   expect(() => checkTrialId('kill:after-commit')).toThrow('Use one of kill:after-commit:N');
   expect(() => trialOf(pipeline, 'kill:in-transaction:1')).toThrow('does not apply');
