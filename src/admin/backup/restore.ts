@@ -53,6 +53,7 @@ import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import type { Quota } from '../quotas.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
 import { aclsToRestore, addGroupConfigs, addQuotas, confinedAcls, missingUsers, type Warn } from './cluster-state.ts';
+import { isCompacted } from './copy-log.ts';
 import { type Cut, findCut } from './cut.ts';
 import { findDelayedMessages } from './delayed-messages.ts';
 import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
@@ -435,9 +436,7 @@ async function planRestore(
         `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
     );
   }
-  const compacted = targets.flatMap(({ source }) =>
-    source.configs['cleanup.policy']?.includes('compact') ? source.partitions : [],
-  );
+  const compacted = targets.flatMap(({ source }) => (isCompacted(source.configs) ? source.partitions : []));
   // A removed record matters only if the one that replaced it is left out.
   const thinned = [...compacted, ...schemaLog].filter(
     (each) => scanOf(each).firstGap <= endOf(each) && endOf(each) < each.endOffset,
