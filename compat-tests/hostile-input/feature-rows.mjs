@@ -151,6 +151,11 @@ export function featureRows(corpus) {
       const batch = zstd([recordOf({ headers: [...headers, ...Array(99_000).fill({ key: '', value: null })] })]);
       return (user) => produce(target, user, topic, [Array(27).fill(batch)]);
     }),
+    row('compressed batches: 99,000 headers from 100 connections', 'NONE', (target, topic) => {
+      const batch = zstd([recordOf({ headers: Array(99_000).fill({ key: '', value: null }) })]);
+      const send = (user) => produce(target, user, topic, Array(2).fill(Array(4).fill(batch)));
+      return async (user) => (await Promise.all(times(100, () => send(user)))).flat();
+    }),
     row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
       const config = (subject, length) =>
         recordOf({

@@ -12,7 +12,6 @@ import type { Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import { isInternalTopic, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
-import type { BatchGroup } from '../log/appends/preparation.ts';
 import { noRoomError } from '../log/appends/prepare.ts';
 import type { AppendInfo, TransactionRules } from '../log/log.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
@@ -111,9 +110,6 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly context: RequestContext;
   readonly broker: BrokerContext;
   readonly isFromBroker: boolean;
-  /** See `BatchGroup`. */
-  needsWorkers = false;
-  inlineBytes = 0;
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;
@@ -311,10 +307,6 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     if (this.produce.request.acks !== ALL_IN_SYNC) return;
     this.#leader = partition.leader;
     this.#leader.checkEnoughInSync();
-  }
-
-  get group(): BatchGroup {
-    return this.produce;
   }
 
   get roomBytes(): number {

@@ -4,6 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { TurnBudget } from '../../common/async/scheduler.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -60,6 +61,7 @@ const SHORTAGE =
 export class LogOpener {
   readonly #options: LogOpenerOptions;
   readonly #tailBudget: TailBudget;
+  readonly #turnBudget: TurnBudget;
   readonly #indexCache = new IndexCache();
   readonly #openFiles: OpenFiles;
   readonly #writes = new Map<LogDirectory, DiskWrites>();
@@ -68,6 +70,7 @@ export class LogOpener {
 
   constructor(options: LogOpenerOptions) {
     this.#options = options;
+    this.#turnBudget = new TurnBudget(options.clock);
     this.#tailBudget = new TailBudget(undefined, undefined, options.buffers);
     // Use at most half of the file descriptors, leaving the rest for sockets and briefly opened files.
     const maxOpenFiles = Math.floor(options.fs.maxDescriptors / 2);
@@ -139,6 +142,7 @@ export class LogOpener {
       logger,
       random,
       executor,
+      turnBudget: this.#turnBudget,
       isNew,
       recoveryPoint: home.recoveryPoint(topicPartition),
       logStartOffset: home.logStart(topicPartition),

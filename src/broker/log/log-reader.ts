@@ -3,6 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
+import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
@@ -30,6 +31,7 @@ export class LogReader {
   readonly #log: LogState;
   readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
+  readonly #budget: TurnBudget;
   readonly #onCorruption: (offset: number) => void;
 
   /** @param executor searches large compressed batches; without it, the search runs on the event loop */
@@ -37,11 +39,13 @@ export class LogReader {
     log: LogState,
     requireRemote: () => RemotePart,
     executor: Executor | undefined,
+    budget: TurnBudget,
     onCorruption: (offset: number) => void,
   ) {
     this.#log = log;
     this.#requireRemote = requireRemote;
     this.#executor = executor;
+    this.#budget = budget;
     this.#onCorruption = onCorruption;
   }
 
@@ -228,7 +232,7 @@ export class LogReader {
     const maxRecordBytes = this.#log.config.maxDecompressedMessageBytes;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
     if (this.#executor === undefined || batch.compression === 'none') return timeLookup.run(input).found;
-    const here = tryHere(timeLookup, input);
+    const here = this.#budget.try(() => tryHere(timeLookup, input));
     if (here !== undefined) return here.found;
     try {
       return (await runElsewhere(timeLookup, input, this.#executor, this.#log.closeSignal)).found;

@@ -6,6 +6,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorOperation } from '../../../protocol/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { TurnBudget } from '../../common/async/scheduler.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import {
   Appender,
@@ -50,6 +51,7 @@ export class Log {
   readonly #options: LogOptions;
   readonly #state: LogState;
   readonly #appender: Appender;
+  readonly #turnBudget: TurnBudget;
   readonly #reader: LogReader;
   readonly #shortener: LogShortener;
   readonly #queue: WorkQueue<PendingAppend>;
@@ -73,10 +75,12 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.#state = new LogState(options, loaded);
+    this.#turnBudget = options.turnBudget ?? new TurnBudget(options.clock);
     this.#reader = new LogReader(
       this.#state,
       () => this.tiered.requireRemote(),
       options.executor,
+      this.#turnBudget,
       (offset) => this.reportCorruption(offset),
     );
     this.#shortener = new LogShortener(this.#state, options);
@@ -305,7 +309,12 @@ export class Log {
     const { executor, clock } = this.#options;
     if (executor === undefined || !mayNeedPreparation(records, config)) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
-    return Preparation.begin(input, { executor, sender, signal: () => this.#state.closeSignal });
+    return Preparation.begin(input, {
+      executor,
+      budget: this.#turnBudget,
+      sender,
+      signal: () => this.#state.closeSignal,
+    });
   }
 
   // Reading

@@ -114,6 +114,39 @@ export class Slices {
   }
 }
 
+/** How long all clients together may spend on optional inline work in one event loop turn. */
+const INLINE_MS_PER_TURN = 10;
+
+/**
+ * Limits work that is fastest on the event loop, but can also run elsewhere. One budget serves all connections, because
+ * a limit per request or per connection is multiplied by their number.
+ */
+export class TurnBudget {
+  readonly #clock: Clock;
+  #spentMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Runs `work` and charges its duration, even if it throws. Returns `undefined` instead if this turn's time is spent. */
+  try<T>(work: () => T): T | undefined {
+    if (this.#spentMs >= INLINE_MS_PER_TURN) return undefined;
+    const startMs = this.#clock.monotonic();
+    try {
+      return work();
+    } finally {
+      const tookMs = this.#clock.monotonic() - startMs;
+      if (this.#spentMs === 0 && tookMs > 0) this.#clock.nextTurn(this.#renew);
+      this.#spentMs += tookMs;
+    }
+  }
+
+  readonly #renew = (): void => {
+    this.#spentMs = 0;
+  };
+}
+
 class WorkQueue {
   readonly #clock: Clock;
   readonly #partsPerTurn: number;

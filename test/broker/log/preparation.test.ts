@@ -1,31 +1,57 @@
 import crc32c from 'crc-32/crc32c.js';
 import { expect, test } from 'vitest';
+import { allBatches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+import { TurnBudget } from '../../../src/common/async/scheduler.ts';
+import type { Clock } from '../../../src/common/platform/clock.ts';
 
-/** Begins a request with 27 copies of a batch, and returns the preparations that ran on the event loop. */
-function preparedInline(records: Buffer): Preparation[] {
-  const input = { records, origin: 'client', config: defaultLogConfig, nowMs: 0, name: 'a-0' } as const;
+const rules = { origin: 'client', config: defaultLogConfig, nowMs: 0, name: 'a-0' } as const;
+const zeros = () => buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(200_000) }], { compression: 'gzip' });
+
+/** A broker on which each piece of inline work takes 4 ms, and whose workers never finish. */
+function slowBroker() {
+  const due: (() => void)[] = [];
+  let nowMs = 0;
+  const clock = { monotonic: () => (nowMs += 4), nextTurn: (callback) => void due.push(callback) } as Clock;
   const { signal } = new AbortController();
-  const options = {
-    executor: { run: () => new Promise(() => {}) } as never,
-    signal: () => signal,
-    sender: { group: { needsWorkers: false, inlineBytes: 0 } },
+  const executor = { run: () => new Promise(() => {}) } as never;
+  const options = { executor, budget: new TurnBudget(clock), signal: () => signal };
+  return {
+    /** Begins a batch from each of 40 clients, and returns the preparations that ran on the event loop. */
+    inlineOf: (records: Buffer) =>
+      Array.from({ length: 40 }, (_, at) =>
+        Preparation.begin({ ...rules, records }, { ...options, sender: { client: `c${at}` } }),
+      ).filter((each) => each!.done === undefined),
+    endTurn() {
+      for (const callback of due.splice(0)) callback();
+    },
   };
-  const preparations = Array.from({ length: 27 }, () => Preparation.begin(input, options)!);
-  return preparations.filter(({ done }) => done === undefined);
 }
 
-test('the small batches of one request expand to about 1 MiB on the event loop, and the rest go to workers', () => {
-  const records = buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(200_000) }], { compression: 'gzip' });
-  expect(preparedInline(records)).toHaveLength(6);
+test('the small batches of all clients together get 10 ms of each turn, and the rest go to workers', () => {
+  const { inlineOf, endTurn } = slowBroker();
+  expect(inlineOf(zeros())).toHaveLength(3);
+  expect(inlineOf(zeros())).toHaveLength(0);
+  endTurn();
+  expect(inlineOf(zeros())).toHaveLength(3);
 });
 
-test('after a batch has failed to decompress on the event loop, the rest of its request goes to workers', () => {
-  const records = buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(200_000) }], { compression: 'gzip' });
+test('batches that fail to decompress are charged too', () => {
+  const records = zeros();
   // gzip's own checksum comes last, so the failure is found only after all the work.
   records[records.length - 6]! ^= 1;
   records.writeUInt32BE(crc32c.buf(records.subarray(21)) >>> 0, 17);
-  expect(preparedInline(records)).toHaveLength(1);
+  expect(slowBroker().inlineOf(records)).toHaveLength(3);
+});
+
+test('a config change does not move the work of all waiting batches to the event loop', () => {
+  const { inlineOf, endTurn } = slowBroker();
+  const records = zeros();
+  const [first] = inlineOf(records);
+  const again = () => first!.outcome(allBatches(records), { ...rules, config: { ...defaultLogConfig } });
+  expect(again).toThrow(expect.objectContaining({ error: 'REQUEST_TIMED_OUT' }));
+  endTurn();
+  expect(again()).toEqual(records);
 });

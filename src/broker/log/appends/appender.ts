@@ -14,7 +14,7 @@ import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
 import type { MirrorLimits } from './mirror-limits.ts';
-import type { BatchGroup, Preparation } from './preparation.ts';
+import type { Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 
@@ -42,7 +42,6 @@ export interface AppendListener {
   readonly client?: string;
   /** See `PrepareRules`. */
   readonly roomBytes?: number;
-  readonly group?: BatchGroup;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
   expanded?(bytes: number): void;
   /**

@@ -8,8 +8,9 @@ import { allBatches, type BatchView } from '../../../../protocol/records/batch.t
 import { DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
 import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
+import type { TurnBudget } from '../../../common/async/scheduler.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
-import { decompression, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
+import { decompression, LOOP_BYTES, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
 import { type PrepareRules, prepare, SCHEDULED_COPIES, workOn } from './prepare.ts';
 
@@ -59,29 +60,16 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
   return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > CHECKED_HERE_RECORDS;
 }
 
-/** The limit for preparing a client's batch again on the event loop, which the client can provoke by altering a config. */
-const PREPARED_AGAIN_BYTES = 1024 ** 2;
-
-/** Shared by the batches of one request, which are all started in the same turn of the event loop. */
-export interface BatchGroup {
-  /** Set when a small batch has expanded too much, or failed. The others skip the attempt, which is at its most expensive then. */
-  needsWorkers: boolean;
-  /** The decompressed size of the batches that were prepared on the event loop. */
-  inlineBytes: number;
-}
-
-/** Checking this many bytes of empty headers takes some 30 ms. */
-const MAX_GROUP_INLINE_BYTES = 1024 ** 2;
-
 export interface PreparationOptions {
   readonly executor: Executor;
+  /** Small batches go to the executor too once this is spent. */
+  readonly budget: TurnBudget;
   /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
   /** See `AppendListener`. */
   readonly sender?: {
     readonly client?: string;
     readonly roomBytes?: number;
-    readonly group?: BatchGroup;
     expanded?(bytes: number): void;
   };
 }
@@ -90,6 +78,7 @@ export class Preparation {
   /** Resolves when the preparation has finished, even if it failed. `undefined` if it finished synchronously. */
   readonly done: Promise<void> | undefined;
   readonly #config: LogConfig;
+  readonly #budget: TurnBudget;
   readonly #sent: Buffer;
   #records: Buffer | undefined;
   #failure: unknown;
@@ -114,9 +103,10 @@ export class Preparation {
   private constructor(
     input: PreparationInput,
     isSmall: boolean,
-    { executor, signal: getSignal, sender }: PreparationOptions,
+    { executor, budget, signal: getSignal, sender }: PreparationOptions,
   ) {
     this.#config = input.config;
+    this.#budget = budget;
     this.#sent = bufferOf(input.records);
     const keep = (made: Prepared): void => {
       const records = made === 'unchanged' ? this.#sent : bufferOf(made);
@@ -128,21 +118,15 @@ export class Preparation {
         this.#failure = refusal;
       }
     };
-    const { group = { needsWorkers: false, inlineBytes: 0 } } = sender ?? {};
-    if (isSmall && !group.needsWorkers && group.inlineBytes < MAX_GROUP_INLINE_BYTES) {
-      try {
-        const made = tryHere(preparation, { ...input, group });
-        if (made !== undefined) {
-          keep(made);
-          return;
-        }
-        group.needsWorkers = true;
-      } catch (error) {
-        // The bytes of a failed decompression are not counted.
-        group.needsWorkers = true;
-        this.#failure = error;
+    try {
+      const made = isSmall ? budget.try(() => tryHere(preparation, input)) : undefined;
+      if (made !== undefined) {
+        keep(made);
         return;
       }
+    } catch (error) {
+      this.#failure = error;
+      return;
     }
     const signal = getSignal();
     this.done = runElsewhere(preparation, input, executor, signal, sender?.client).then(keep, (error) => {
@@ -161,14 +145,16 @@ export class Preparation {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#records !== undefined) return this.#records;
     }
+    if (rules.origin !== 'client') return prepare(this.#sent, found, rules);
+    // A client can provoke this for all its waiting batches at once, by altering a config.
     try {
-      return prepare(this.#sent, found, rules, rules.origin === 'client' ? PREPARED_AGAIN_BYTES : undefined);
-    } catch (cause) {
-      if (!(cause instanceof DecompressedTooLargeError)) throw cause;
-      throw new KafkaError('REQUEST_TIMED_OUT', `${rules.name} changed while the batch was validated; retry`, {
-        cause,
-      });
+      const isSmall = this.#sent.length <= LOOP_BYTES;
+      const records = isSmall ? this.#budget.try(() => prepare(this.#sent, found, rules, LOOP_BYTES)) : undefined;
+      if (records !== undefined) return records;
+    } catch (error) {
+      if (!(error instanceof DecompressedTooLargeError)) throw error;
     }
+    throw new KafkaError('REQUEST_TIMED_OUT', `${rules.name} changed while the batch was validated; retry`);
   }
 }
 

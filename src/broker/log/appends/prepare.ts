@@ -16,8 +16,6 @@ export interface PrepareRules extends RecordRules {
   readonly origin: BatchOrigin;
   /** How much extra memory the sender may hold at present. Default: no limit. */
   readonly roomBytes?: number | undefined;
-  /** Counts the decompressed bytes, even of a batch that is then rejected. */
-  readonly group?: { inlineBytes: number };
 }
 
 /** Scheduled records are copied about this many times on their way into the scheduler's log. */
@@ -63,7 +61,6 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
     isCompressed || work === 'convert'
       ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
       : undefined;
-  if (rules.group !== undefined) rules.group.inlineBytes += body?.length ?? 0;
   if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
   if (rules.origin === 'client' && checkRecords(batch, rules, body)) {
     // Reject the batch before copying it, because the garbage of many rejected batches would add up too.

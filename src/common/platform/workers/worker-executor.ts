@@ -51,6 +51,8 @@ export class WorkerExecutor implements Executor {
   readonly #largeJobs = new Mutex();
   /** Ensures that each client has at most one job at a time in the shared queue of large jobs. */
   readonly #largeJobsByClient = new KeyedMutex();
+  /** One listener per signal serves all its jobs, because `addEventListener` takes time linear in their number. */
+  readonly #watchers = new WeakMap<AbortSignal, Set<() => void>>();
   #isClosed = false;
 
   constructor(options: WorkerExecutorOptions) {
@@ -67,14 +69,14 @@ export class WorkerExecutor implements Executor {
     signal?.throwIfAborted();
     if (this.#isClosed) throw closed(job.name);
     if (isLarge)
-      return abandonable(
+      return this.#abandonable(
         this.#largeJobsByClient.run(client, () => this.#runLarge(job, input, signal)),
         signal,
       );
     const thread = isLong ? this.#take(true) : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
     const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
-    return abandonable(running, signal);
+    return this.#abandonable(running, signal);
   }
 
   async close(): Promise<void> {
@@ -116,12 +118,12 @@ export class WorkerExecutor implements Executor {
       };
       const waiting: Waiting = {
         start: (thread) => {
-          signal?.removeEventListener('abort', abort);
+          stopWatching();
           resolve(thread);
         },
         reject,
       };
-      signal?.addEventListener('abort', abort, { once: true });
+      const stopWatching = this.#onAbort(signal, abort);
       this.#waiting.set(client, jobs.add(waiting));
     });
   }
@@ -181,15 +183,27 @@ export class WorkerExecutor implements Executor {
     clearTimeout(this.#idle.get(thread));
     this.#idle.delete(thread);
   }
-}
 
-/** Waits for `promise`, but rejects with the signal's reason as soon as the signal is aborted. */
-function abandonable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    signal.addEventListener('abort', abort, { once: true });
-    const settled = (): void => signal.removeEventListener('abort', abort);
-    void promise.then(resolve, reject).then(settled);
-  });
+  /** Waits for `promise`, but rejects with the signal's reason as soon as the signal is aborted. */
+  #abandonable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    if (signal === undefined) return promise;
+    return new Promise((resolve, reject) => {
+      const stopWatching = this.#onAbort(signal, () => reject(signal.reason));
+      void promise.then(resolve, reject).then(stopWatching);
+    });
+  }
+
+  /** Calls `abort` when the signal is aborted, unless the returned function was called before. */
+  #onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
+    if (signal === undefined) return () => {};
+    const watchers = this.#watchers.get(signal) ?? new Set();
+    if (!this.#watchers.has(signal)) {
+      this.#watchers.set(signal, watchers);
+      signal.addEventListener('abort', () => {
+        for (const each of watchers) each();
+      });
+    }
+    watchers.add(abort);
+    return () => void watchers.delete(abort);
+  }
 }
