@@ -98,6 +98,7 @@ function firstError(value) {
 /**
  * Authenticates, pipelines the frames, and resolves with the responses that arrive before the broker closes the
  * connection.
+ * @param frames a function among them is called for its frame once all earlier responses have arrived
  * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
  */
 export async function exchange(port, user, frames, stopBefore) {
@@ -121,8 +122,14 @@ export async function exchange(port, user, frames, stopBefore) {
       // longer than the SaslHandshake header.
       if (value?.readInt16BE(3 + version) !== 0) throw new Error(`${api} failed for ${user}`);
     }
-    for (const frame of frames) socket.write(frame);
     const received = [];
+    for (const [at, frame] of frames.entries()) {
+      if (typeof frame !== 'function') socket.write(frame);
+      else {
+        while (received.length < at) received.push((await responses.next()).value);
+        socket.write(frame());
+      }
+    }
     for await (const frame of responses) if (received.push(frame) === frames.length) break;
     if (isLate) throw new Error(`no response within ${responseTimeoutMs} ms`);
     return received;

@@ -8,7 +8,7 @@ import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import type { BrokerContext, SharePosition } from './context.ts';
 import { handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 
 interface Topic {
   readonly topicName: string;
@@ -18,10 +18,20 @@ interface Topic {
 export const describeShareGroupOffsets = handler({
   api: DESCRIBE_SHARE_GROUP_OFFSETS,
   access: 'byHandler',
-  pieces: [{ entries: ['groups', 'topics', 'partitions'], responses: ['groups', 'topics', 'partitions'] }],
+  pieces: [
+    {
+      entries: ['groups', 'topics', 'partitions'],
+      responses: ['groups', 'topics', 'partitions'],
+      prepare(piece) {
+        if (piece.asksLeader) throw tooManyForLeader();
+        return piece;
+      },
+    },
+  ],
 
   async handle(request, context, broker) {
     checkShareProtocol(broker);
+    if (request.asksLeader && request.groups.length > 1) throw tooManyForLeader();
     const groups = request.groups.map(async ({ groupId, topics }) => {
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
@@ -40,6 +50,14 @@ export const describeShareGroupOffsets = handler({
     groups: groups.map(({ groupId }) => ({ groupId, errorCode, errorMessage: message })),
   }),
 });
+
+/** A partition's description can be large, so a request must not be able to repeat it in several groups or pieces. */
+function tooManyForLeader(): KafkaError {
+  return new KafkaError(
+    'INVALID_REQUEST',
+    'a leader describes one group per request, with at most 2,000 topics and partitions',
+  );
+}
 
 /**
  * If `requested` is null, describes all partitions that have share state, except in topics that the client may not
@@ -79,24 +97,27 @@ async function describeLed(
   context: RequestContext,
   broker: BrokerContext,
 ) {
+  const client = poolClientOf(context);
   const describeOne = async (topic: string, partitionIndex: number) => {
     try {
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
       const partition = broker.replicas.get({ topic, partition: partitionIndex });
       partition.checkLeader(-1);
-      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition, withStates)) };
+      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition, withStates, client)) };
     } catch (failure) {
       return response(partitionIndex, toKafkaError(failure));
     }
   };
   // Remove duplicate partitions, because describing a partition requires a scan of its in-flight records.
   const byName = new Map(requested.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
-  return Promise.all(
-    [...byName].map(async ([topicName, partitions]) => ({
-      topicName,
-      partitions: await Promise.all(partitions.map((partition) => describeOne(topicName, partition))),
-    })),
-  );
+  const describeAll = () =>
+    Promise.all(
+      [...byName].map(async ([topicName, partitions]) => ({
+        topicName,
+        partitions: await Promise.all(partitions.map((partition) => describeOne(topicName, partition))),
+      })),
+    );
+  return withStates ? broker.shares.stateReads.run(client, describeAll) : describeAll();
 }
 
 async function topicsWithState(groupId: string, { groups, image }: BrokerContext): Promise<Topic[]> {

@@ -43,7 +43,9 @@ export const alterShareGroupOffsets = handler({
       for (const [at, { partitionIndex: partition, startOffset, states }] of partitions.entries()) {
         if (states.length === 0 || rejections[at] !== undefined || failures.get(topicId)?.has(partition)) continue;
         const key = { groupId, topicId, partition };
-        rejections[at] = await broker.shares.importStates(key, startOffset, states).then(() => undefined, toKafkaError);
+        rejections[at] = await broker.shares
+          .importStates(key, startOffset, states, poolClientOf(context))
+          .then(() => undefined, toKafkaError);
       }
     }
     const responses = checked.map(({ topicName, topicId, partitions, rejections }) => ({

@@ -76,6 +76,7 @@ export function openCoordinators(
     ({ name, numPartitions }: CoordinatorTopic) =>
     () =>
       image().topicsByName.get(name)?.partitions.size ?? numPartitions;
+  const budget = new StateBudget(config.samsaCoordinatorMaxStateBytes, clock, loggers.named('samsa.coordinator'));
   const ofShares = shareStateTopic(config);
   const shareWriteTimes = new TimeHistogram();
   const shareStates = new ShareCoordinator({
@@ -85,6 +86,7 @@ export function openCoordinators(
     writer,
     logger: loggers.named('samsa.coordinator.share'),
     config: shareCoordinatorConfig(config),
+    budget,
     numPartitions: numPartitions(ofShares),
     onWritten: (durationMs) => shareWriteTimes.took(durationMs),
   });
@@ -95,7 +97,6 @@ export function openCoordinators(
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
   const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
-  const budget = new StateBudget(config.samsaCoordinatorMaxStateBytes, clock, loggers.named('samsa.coordinator'));
   const ofGroups = offsetsTopic(config);
   const groups = new GroupCoordinator({
     clock,

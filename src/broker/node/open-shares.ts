@@ -1,5 +1,6 @@
 /** Wires the share partitions to the rest of the broker. */
 
+import { TurnBudget } from '../../common/async/scheduler.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
@@ -12,7 +13,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { DeadLetterBudget } from '../share/dead-letter-budget.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
-import { MAX_RUNS, type SharePorts, ShareStats } from '../share/share-ports.ts';
+import { type SharePorts, ShareStats, STATE_BYTES_PER_RUN } from '../share/share-ports.ts';
 
 interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;
@@ -52,7 +53,8 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats: new ShareStats(),
-      runs: new FairPool(MAX_RUNS),
+      runs: new FairPool(config.samsaCoordinatorMaxStateBytes / STATE_BYTES_PER_RUN),
+      turns: new TurnBudget(clock),
     },
   });
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));

@@ -18,16 +18,22 @@ const MAX_STATES = 10_000;
  * Builds the `startOffset`, `deliveries` and `states` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
  * has no sessions. Rejects if the share coordinator returns an error.
  * @param partition must be led by this broker
+ * @param client the `poolClient` that asks
  */
 export async function deliveriesIn(
   shares: SharePartitions,
   groupId: string,
   partition: Partition,
   withStates: boolean,
+  client: string,
 ) {
-  const { runs, startOffset } =
-    shares.find(groupId, partition)?.window ?? (await storedWindow(shares, groupId, partition));
-  const nowMs = shares.ports.clock.monotonic();
+  const { turns, clock } = shares.ports;
+  const share = shares.find(groupId, partition);
+  const windowOf = share === undefined ? await readStored(shares, groupId, partition) : () => share.window;
+  return turns.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
+}
+
+function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, withStates: boolean, nowMs: number) {
   const held = new Map<string, number>();
   for (const run of runs) {
     if (run.deliveryState === ACQUIRED) held.set(run.memberId, (held.get(run.memberId) ?? 0) + sizeOf(run));
@@ -81,12 +87,16 @@ function hasFailed({ deliveryState, deliveryCount }: Run): boolean {
   return deliveryState === ACQUIRED ? deliveryCount > 1 : deliveryState === AVAILABLE && deliveryCount > 0;
 }
 
-async function storedWindow({ ports }: SharePartitions, groupId: string, partition: Partition): Promise<Window> {
+/** Reads the persisted state, and returns a function that builds its window. */
+async function readStored({ ports }: SharePartitions, groupId: string, partition: Partition): Promise<() => Window> {
   const key = { groupId, topicId: partition.topicId, partition: partition.topicPartition.partition };
   const { startOffset, stateBatches } = await ports.persister.read(key, partition.leaderEpoch);
-  const window = new Window(startOffset, stateBatches);
-  window.moveStart(partition.log.logStartOffset);
-  return window;
+  const { logStartOffset } = partition.log;
+  return () => {
+    const window = new Window(startOffset, stateBatches);
+    window.moveStart(logStartOffset);
+    return window;
+  };
 }
 
 /**

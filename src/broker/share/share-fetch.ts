@@ -22,6 +22,8 @@ const BUSY_WAIT_MS = 500;
  * this limit.
  */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
+/** A fetch adds no more partitions once their runs and expected records exceed this, because it acquires in one step. */
+const MAX_WORK = 20_000;
 
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
@@ -102,13 +104,17 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     }
   }
 
+  #inTurn(step: () => void): void {
+    this.#ports.turns.run(this.#shares[0]!.group.owner, () => this.#guarded(step));
+  }
+
   /**
-   * Tries to acquire records. This completes synchronously if the records are in memory, so that the next waiting fetch
+   * Tries to acquire records. This completes synchronously if there is time and the records are in memory, so that the next waiting fetch
    * sees which records are still available.
    */
   #attempt(): void {
     const read = (isHere: boolean): void =>
-      this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
+      this.#inTurn(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
     // Do not lock any records until the connection is ready to send this response.
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) void turn.then(read);
@@ -119,13 +125,15 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const { maxRecords, minBytes, maxBytes } = this.#options;
     const plan: Planned[] = [];
     let left = maxRecords;
+    let work = 0;
     for (const share of this.#shares) {
       share.followLog();
       if (share.failure !== undefined) this.#result.set(share, share.failure);
       const next = left > 0 ? share.nextRead(left + this.#prefetchFrom(share)) : undefined;
       if (next === undefined || (this.#wasTried(share, next) && this.#tried.get(share)!.wasEmpty)) continue;
       plan.push({ share, next });
-      left -= next.expectedRecords;
+      work += share.window.runs.length + next.expectedRecords;
+      left = work > MAX_WORK ? 0 : left - next.expectedRecords;
     }
     if (plan.length === 0) {
       this.#waitOrFinish();
@@ -148,7 +156,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       for (const end of reservations) end();
     };
     read
-      .then((late) => this.#take(plan, late, isFull))
+      .then((late) => this.#ports.turns.call(plan[0]!.share.group.owner, () => this.#take(plan, late, isFull)))
       .then(endReservations, (error) => {
         endReservations();
         this.reject(error);

@@ -24,6 +24,7 @@ const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 /** The runs that a window may have without a charge, so that it makes progress when `SharePorts.runs` is full. */
 const FREE_RUNS = 16;
+const COMPLETING: readonly number[] = [AcknowledgeType.ACCEPT, AcknowledgeType.REJECT, AcknowledgeType.GAP];
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
@@ -68,7 +69,7 @@ export class SharePartition {
   #timer: Timer | undefined;
   #timerMs = NEVER;
   #wakeUps = 0;
-  #charged = { client: '', runs: 0 };
+  #chargedRuns = 0;
 
   /** @param onClosed called once, when the share partition has failed or is no longer needed */
   constructor(group: ShareGroup, partition: Partition, ports: SharePorts, onClosed: () => void) {
@@ -113,11 +114,12 @@ export class SharePartition {
     if (this.#isLoading) return;
     this.#isLoading = true;
     this.#load().then(
-      () => {
-        this.#isLoading = false;
-        this.followLog();
-        this.#changed();
-      },
+      () =>
+        this.#inTurn(() => {
+          this.#isLoading = false;
+          this.followLog();
+          this.#changed();
+        }),
       (thrown) => this.#loadFailed(toKafkaError(thrown)),
     );
   }
@@ -156,15 +158,17 @@ export class SharePartition {
     // A retry topic is created when its first record is written, so the group must read it from the beginning.
     const settings = this.#isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
     const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
-    if (this.#failure !== undefined) return;
-    const { runs } = this.#ports;
-    const { client } = this.group;
-    if (runs.heldBy(client) > 0 && stateBatches.length > FREE_RUNS + runs.available(client))
-      throw new KafkaError('POLICY_VIOLATION', `${client} must first complete records in its other partitions`);
-    this.#window = new Window(first, stateBatches);
-    this.#charge();
-    this.#stateEpoch = stateEpoch;
-    this.#storedStartOffset = startOffset;
+    const { runs, turns } = this.#ports;
+    const { owner } = this.group;
+    await turns.call(owner, () => {
+      if (this.#failure !== undefined) throw this.#failure;
+      if (runs.heldBy(owner) > 0 && stateBatches.length > FREE_RUNS + runs.available(owner))
+        throw new KafkaError('POLICY_VIOLATION', `${owner} must first complete records in its other partitions`);
+      this.#window = new Window(first, stateBatches);
+      this.#charge();
+      this.#stateEpoch = stateEpoch;
+      this.#storedStartOffset = startOffset;
+    });
     // Persist the start offset. Otherwise, the next leader would apply the `latest` reset strategy again and skip the
     // records produced in the meantime.
     if (isNew) await this.#write([]);
@@ -219,20 +223,22 @@ export class SharePartition {
     return this.#planner.next(this.#window, this.partition, this.#fetchSettings(), maxRecords);
   }
 
-  /** Once the client's share of runs is used up, new records are delivered only while the window has free runs. */
+  /** Once the owner's share of runs is used up, new records are delivered only while the window has free runs. */
   #fetchSettings(): ShareGroupSettings {
     const settings = this.group.settings();
-    if (this.#ports.runs.available(this.group.client) > 0) return settings;
+    if (this.#ports.runs.available(this.group.owner) > 0) return settings;
     const { size, runs } = this.#window;
     return { ...settings, maxRecordLocks: Math.min(settings.maxRecordLocks, size + FREE_RUNS - runs.length) };
   }
 
   #charge(): void {
     const runs = this.#failure === undefined ? Math.max(0, this.#window.runs.length - FREE_RUNS) : 0;
-    if (runs === 0 && this.#charged.runs === 0) return;
-    this.#ports.runs.release(this.#charged.client, this.#charged.runs);
-    this.#charged = { client: this.group.client, runs };
-    this.#ports.runs.take(this.group.client, runs);
+    this.#ports.runs.take(this.group.owner, runs - this.#chargedRuns);
+    this.#chargedRuns = runs;
+  }
+
+  #inTurn(step: () => void): void {
+    this.#ports.turns.run(this.group.owner, step);
   }
 
   /**
@@ -291,17 +297,25 @@ export class SharePartition {
     // If the acknowledgement covers offsets below the start offset, persist the start offset before confirming the
     // acknowledgement, so that those records are never redelivered.
     const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
-    try {
-      if (ending.length > 0 || reliesOnStart) await this.#write(ending);
+    const finish = (failure?: KafkaError): void => {
       const delayed = this.#delays();
-      window.change(ending, (run) => delayed(inState(run, run.nextState!)));
-      for (const each of acknowledgements) this.#ports.stats.acknowledged[each.type]! += sizeOf(each);
-    } catch (error) {
-      window.change(ending, (run) => ({ ...run, nextState: undefined, isRejected: false, error: undefined }));
-      throw error;
-    } finally {
+      window.change(ending, (run) =>
+        failure === undefined
+          ? delayed(inState(run, run.nextState!))
+          : { ...run, nextState: undefined, isRejected: false, error: undefined },
+      );
       this.#changed();
-    }
+      if (failure !== undefined) throw failure;
+      for (const each of acknowledgements) this.#ports.stats.acknowledged[each.type]! += sizeOf(each);
+    };
+    if (ending.length === 0 && !reliesOnStart) return finish();
+    // The share partition must stay open until the outcome is applied, which may start dead-lettering.
+    this.#writes++;
+    const failure = await this.#write(ending).then(() => undefined, toKafkaError);
+    await this.#ports.turns.call(this.group.owner, () => {
+      this.#writes--;
+      finish(failure);
+    });
   }
 
   /** Extends the locks of renewed records, and marks all other acknowledged records with their next state. */
@@ -318,9 +332,9 @@ export class SharePartition {
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     // The oldest record can always be split off, because completing it is what frees runs.
     const [{ startOffset }, first] = [this.#window, acknowledgements[0]!];
-    const isCompleted = first.type === AcknowledgeType.ACCEPT && first.lastOffset === lastOffset;
+    const isCompleted = COMPLETING.includes(first.type) && first.lastOffset === lastOffset;
     const forOldest = (isCompleted ? first.firstOffset : lastOffset) <= startOffset;
-    const spareRuns = Math.max(this.#ports.runs.available(this.group.client), Number(forOldest));
+    const spareRuns = Math.max(this.#ports.runs.available(this.group.owner), Number(forOldest));
     const maxRuns = Math.max(this.#window.runs.length, FREE_RUNS) + spareRuns;
     const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
@@ -368,6 +382,8 @@ export class SharePartition {
 
   /** Processes the acquisition locks and redelivery delays whose time has elapsed. */
   expire(): void {
+    if (this.#failure !== undefined) return;
+    this.#timerMs = NEVER;
     const nowMs = this.#ports.clock.monotonic();
     const isDue = ({ dueMs, nextState }: Run): boolean => dueMs <= nowMs && nextState === undefined;
     const delayed = this.#delays();
@@ -418,10 +434,12 @@ export class SharePartition {
       const message = `share group ${group.id} is archiving ${records} without dead-lettering them: ${toKafkaError(thrown).message}`;
       this.#ports.warn('dead letters', message);
     }
-    this.#archiving = undefined;
-    if (window === this.#window)
-      this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
-    this.#changed();
+    this.#inTurn(() => {
+      this.#archiving = undefined;
+      if (window === this.#window)
+        this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
+      this.#changed();
+    });
   }
 
   // Persistence
@@ -435,6 +453,7 @@ export class SharePartition {
       await this.#ports.persister.write(this.#key, {
         stateEpoch: this.#stateEpoch!,
         leaderEpoch: this.#leaderEpoch,
+        owner: this.group.owner,
         startOffset,
         deliveryCompleteCount: window.count(({ nextState, deliveryState }) => isComplete(nextState ?? deliveryState)),
         stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryState, deliveryCount }) => ({
@@ -497,10 +516,7 @@ export class SharePartition {
     const { clock } = this.#ports;
     this.#timer?.cancel();
     this.#timerMs = nextDueMs;
-    this.#timer = clock.after(Math.ceil(nextDueMs - clock.monotonic()), () => {
-      this.#timerMs = NEVER;
-      this.expire();
-    });
+    this.#timer = clock.after(Math.ceil(nextDueMs - clock.monotonic()), () => this.#inTurn(() => this.expire()));
   }
 
   /** Notifies waiting fetches of appends, releases and expired locks. Safe to call reentrantly. */

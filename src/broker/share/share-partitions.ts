@@ -2,6 +2,7 @@
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { KeyedMutex } from '../../common/async/mutex.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { type ShareGroupSettings, shareGroupSettings } from '../config/share-group-config.ts';
 import type { SharePartitionKey, StateBatch } from '../coordinator/share/persister.ts';
@@ -30,6 +31,8 @@ export interface ServedGroup extends ShareGroup {
 export class SharePartitions {
   readonly ports: SharePorts;
   readonly sessions: ShareSessions;
+  /** Lets each client collect the record states of one request at a time, because they can take tens of megabytes. */
+  readonly stateReads = new KeyedMutex();
   readonly #options: SharePartitionsOptions;
   readonly #groups = new Map<string, ServedGroup>();
   readonly #byPartition = new Map<Partition, Set<SharePartition>>();
@@ -52,6 +55,11 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.settings() ?? this.#settingsIn(this.#options.image(), groupId);
   }
 
+  /** The key for a group's work in `SharePorts.turns`: its owner, or `client` if this broker does not serve the group. */
+  ownerOf(groupId: string, client: string): string {
+    return this.#groups.get(groupId)?.owner ?? client;
+  }
+
   /** Returns the share partition, or undefined if no session has fetched from it. */
   find(groupId: string, partition: Partition): SharePartition | undefined {
     return this.#groups.get(groupId)?.partitions.get(partition);
@@ -64,7 +72,7 @@ export class SharePartitions {
   open({ groupId, client }: ShareSession, partition: Partition): SharePartition {
     if (this.#stopped !== undefined) throw this.#stopped;
     partition.checkLeader(-1);
-    const share = this.find(groupId, partition) ?? this.#create(groupId, partition);
+    const share = this.find(groupId, partition) ?? this.#create(groupId, client, partition);
     share.group.client = client;
     share.open();
     return share;
@@ -74,15 +82,28 @@ export class SharePartitions {
    * Stores record states that were copied from another cluster. Call it after the start offset has been altered, while
    * the group is empty. This broker need not lead the partition.
    * @param states must have passed `checkStates`
+   * @param owner the `poolClient` that pays for them
    */
-  async importStates(key: SharePartitionKey, startOffset: number, states: readonly StateBatch[]): Promise<void> {
+  async importStates(
+    key: SharePartitionKey,
+    startOffset: number,
+    states: readonly StateBatch[],
+    owner: string,
+  ): Promise<void> {
     const { persister } = this.ports;
     const { stateEpoch } = await persister.readSummary(key);
     const leaderEpoch =
       this.#options.image().topicsById.get(key.topicId)?.partitions.get(key.partition)?.leaderEpoch ?? 0;
     const complete = states.filter(({ deliveryState }) => isComplete(deliveryState));
     const deliveryCompleteCount = complete.reduce((sum, state) => sum + sizeOf(state), 0);
-    await persister.write(key, { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: states });
+    await persister.write(key, {
+      stateEpoch,
+      leaderEpoch,
+      startOffset,
+      deliveryCompleteCount,
+      stateBatches: states,
+      owner,
+    });
   }
 
   /** Notifies the share partitions of a change to their underlying partition. Must be called for every such change. */
@@ -97,8 +118,8 @@ export class SharePartitions {
     for (const shares of this.#byPartition.values()) for (const share of shares) share.close(this.#stopped);
   }
 
-  #create(groupId: string, partition: Partition): SharePartition {
-    const group = this.#groups.get(groupId) ?? this.#newGroup(groupId);
+  #create(groupId: string, client: string, partition: Partition): SharePartition {
+    const group = this.#groups.get(groupId) ?? this.#newGroup(groupId, client);
     const shares = this.#byPartition.get(partition) ?? new Set();
     const share = new SharePartition(group, partition, this.ports, () => {
       group.partitions.delete(partition);
@@ -112,11 +133,12 @@ export class SharePartitions {
     return share;
   }
 
-  #newGroup(id: string): ServedGroup {
+  #newGroup(id: string, owner: string): ServedGroup {
     let known: { readonly image: MetadataImage; readonly settings: ShareGroupSettings } | undefined;
     return {
       id,
-      client: '',
+      owner,
+      client: owner,
       partitions: new Map(),
       deadLetters: { records: 0, requests: 0, failedRequests: 0 },
       settings: () => {
@@ -146,10 +168,16 @@ export class SharePartitions {
 
   #sessionEnded({ groupId, memberId }: ShareMember, isGraceful: boolean): void {
     if (!isGraceful) this.ports.stats.evictions++;
-    const shares = [...(this.#groups.get(groupId)?.partitions.values() ?? [])];
-    for (const share of shares) share.release(memberId, !isGraceful);
-    // When the group's last session ends, discard its in-memory state, because an administrator may alter the offsets
-    // of an empty group.
-    if (!this.sessions.hasGroup(groupId)) for (const share of shares) share.abandon();
+    const group = this.#groups.get(groupId);
+    if (group === undefined) return;
+    const shares = group.partitions.values();
+    this.ports.turns.run(group.owner, () => {
+      const { value: share } = shares.next();
+      share?.release(memberId, !isGraceful);
+      // When the group's last session ends, discard its in-memory state, because an administrator may alter the offsets
+      // of an empty group.
+      if (!this.sessions.hasGroup(groupId)) share?.abandon();
+      return share !== undefined;
+    });
   }
 }

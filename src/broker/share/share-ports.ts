@@ -1,5 +1,6 @@
 /** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
+import type { TurnBudget } from '../../common/async/scheduler.ts';
 import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -18,8 +19,11 @@ export interface DeadRecords {
   readonly signal: AbortSignal;
 }
 
-/** The size of `SharePorts.runs`. A run takes about 250 bytes, but a client needs only one byte to create it. */
-export const MAX_RUNS = 100_000;
+/**
+ * `SharePorts.runs` holds one run for this many bytes of `samsa.coordinator.max.state.bytes`. A run takes about 250
+ * bytes, but a client needs only one byte to create it.
+ */
+export const STATE_BYTES_PER_RUN = 1024;
 
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
@@ -30,14 +34,21 @@ export interface SharePorts extends FetchPorts {
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   readonly stats: ShareStats;
-  /** The runs of all windows, apart from the first few of each, charged to their groups' clients. */
+  /** The runs of all windows, apart from the first few of each, charged to their groups' owners. */
   readonly runs: FairPool;
+  /**
+   * Every operation that passes over a window runs in this budget, under its group's owner. That keeps a group's
+   * operations in order, and large windows from stalling the broker.
+   */
+  readonly turns: TurnBudget;
 }
 
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
-  /** The `poolClient` that fetched most recently. It pays for the group's runs and dead letters. */
+  /** The `poolClient` whose fetch made this broker serve the group. It pays for the group's runs, whoever adds them. */
+  readonly owner: string;
+  /** The `poolClient` that fetched most recently. It pays for the group's dead letters. */
   client: string;
   settings(): ShareGroupSettings;
   readonly deadLetters: { records: number; requests: number; failedRequests: number };

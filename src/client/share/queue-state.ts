@@ -182,6 +182,9 @@ async function settingsOf(cluster: Cluster, name: string, count: typeof countDea
   };
 }
 
+/** A leader refuses to describe many more partitions at once. */
+const PARTITIONS_PER_REQUEST = 900;
+
 /** In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it. */
 export async function deliveriesOf(
   cluster: Cluster,
@@ -202,6 +205,11 @@ export async function deliveriesOf(
     }
   };
   const { byLeader } = await groupByLeader(cluster, partitions);
-  await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch(unknown)));
+  await Promise.all(
+    [...byLeader].map(async ([leader, led]) => {
+      for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST)
+        await ask(leader, led.slice(at, at + PARTITIONS_PER_REQUEST)).catch(unknown);
+    }),
+  );
   return found;
 }

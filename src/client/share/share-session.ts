@@ -35,6 +35,8 @@ const BUDGET_BYTES = 32 * 1024 * 1024;
 const SHARED_BUDGET_BYTES = 4 * 1024 * 1024;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
+/** The backoff for an acknowledgement that the broker has no room for. It does not hold up other acknowledgements. */
+const FULL_RETRY_MS = 500;
 
 /** Errors indicating that the broker no longer holds any locks for the partition. */
 const NOT_LED = ['NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH', 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID'];
@@ -375,12 +377,19 @@ export class ShareSession {
 
   readonly #send = (lock: Lock, type: Acknowledge, error = ''): Promise<void> =>
     new Promise((resolve, reject) => {
-      const { refusal } = lock;
-      if (refusal !== undefined) return reject(refusal);
       const errorMessage = type === 'release' || type === 'reject' ? error.slice(0, MAX_ERROR_LENGTH) : null;
-      this.#waiting.push({ lock, type, errorMessage, isAlone: false, resolve, reject });
-      this.#options.onAcknowledgement(type);
+      this.#enqueue({ lock, type, errorMessage, isAlone: false, resolve, reject });
     });
+
+  #enqueue(acknowledgement: Acknowledgement): void {
+    const { refusal } = acknowledgement.lock;
+    if (refusal !== undefined) {
+      acknowledgement.reject(refusal);
+      return;
+    }
+    this.#waiting.push(acknowledgement);
+    this.#options.onAcknowledgement(acknowledgement.type);
+  }
 
   /** Dequeues the acknowledgements for one request. Each offset may appear only once per request. */
   #takeWaiting(): ByPartition {
@@ -452,6 +461,11 @@ export class ShareSession {
   #refused(list: readonly Acknowledgement[], error: KafkaError): boolean {
     const isNotLed = NOT_LED.includes(error.error);
     const isRepeated = !isNotLed && isRetriable(error.error);
+    if (error.error === 'POLICY_VIOLATION' && list.length === 1) {
+      // The broker has no room for another range of records. The lock remains, and completing older records makes room.
+      this.#cluster.ports.clock.after(FULL_RETRY_MS, () => this.#enqueue({ ...list[0]!, isAlone: true }));
+      return false;
+    }
     // Resend the acknowledgements one at a time, so that a single one that is refused does not cause the others to fail.
     const isSplit = ['INVALID_RECORD_STATE', 'POLICY_VIOLATION'].includes(error.error) && list.length > 1;
     if (isRepeated || isSplit) {

@@ -114,15 +114,17 @@ export class Slices {
   }
 }
 
-/** How long all clients together may spend on optional inline work in one event loop turn. */
-const INLINE_MS_PER_TURN = 10;
+/** How long a `TurnBudget` lets its work run in one event loop turn. */
+const BUDGET_MS_PER_TURN = 10;
 
 /**
- * Limits work that is fastest on the event loop, but can also run elsewhere. One budget serves all connections, because
- * a limit per request or per connection is multiplied by their number.
+ * Limits the time that one kind of work takes in each event loop turn. One budget serves all connections, because a
+ * limit per request or per connection is multiplied by their number.
  */
 export class TurnBudget {
   readonly #clock: Clock;
+  /** The deferred steps of each client, with clients in round-robin order. Empty unless a renewal is scheduled. */
+  readonly #waiting = new Map<string, (() => unknown)[]>();
   #spentMs = 0;
 
   constructor(clock: Clock) {
@@ -131,7 +133,7 @@ export class TurnBudget {
 
   /** Runs `work` and charges its duration, even if it throws. Returns `undefined` instead if this turn's time is spent. */
   try<T>(work: () => T): T | undefined {
-    if (this.#spentMs >= INLINE_MS_PER_TURN) return undefined;
+    if (this.#spentMs >= BUDGET_MS_PER_TURN) return undefined;
     const startMs = this.#clock.monotonic();
     try {
       return work();
@@ -142,8 +144,35 @@ export class TurnBudget {
     }
   }
 
+  /**
+   * Calls `step` now if there is time, and otherwise in a later turn. It is called again for as long as it returns
+   * true, and must not throw. The steps of one client run in order, and clients take turns.
+   */
+  run(client: string, step: () => unknown): void {
+    while (!this.#waiting.has(client)) {
+      const isDone = this.try(() => step() !== true);
+      if (isDone === true) return;
+      if (isDone === undefined) break;
+    }
+    const steps = this.#waiting.get(client) ?? [];
+    if (steps.push(step) === 1) this.#waiting.set(client, steps);
+  }
+
+  /** Like `run` with a single step, which may throw. Settles with the result of `work`. */
+  call<T>(client: string, work: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve) => this.run(client, () => resolve((async () => work())())));
+  }
+
   readonly #renew = (): void => {
     this.#spentMs = 0;
+    // The loop also visits the clients that it moves to the back.
+    for (const [client, steps] of this.#waiting) {
+      const isDone = this.try(() => steps[0]!() !== true);
+      if (isDone === undefined) return;
+      if (isDone) steps.shift();
+      this.#waiting.delete(client);
+      if (steps.length > 0) this.#waiting.set(client, steps);
+    }
   };
 }
 

@@ -104,8 +104,8 @@ export class Scene {
   }
 
   /** Creates a member with its own connection. */
-  async member(memberId = `member-${++this.#members}`): Promise<RawShareMember> {
-    const client = this.world.newClient({ 'request.timeout.ms': '600000' });
+  async member(memberId = `member-${++this.#members}`, host?: string): Promise<RawShareMember> {
+    const client = this.world.newClient({ 'request.timeout.ms': '600000' }, host);
     return new RawShareMember(
       await client.retrying(() => client.any()),
       GROUP,

@@ -4,13 +4,24 @@
  */
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
-import { ShareShard } from '../../../src/broker/coordinator/share/share-shard.ts';
 import { shareMetrics } from '../../../src/broker/metrics/share-metrics.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
+import { TurnBudget } from '../../../src/common/async/scheduler.ts';
+import type { Clock } from '../../../src/common/platform/clock.ts';
 import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
 import * as api from '../../support/apis.ts';
-import { ACCEPT, deliveredBy, GAP, partitionsOf, REJECT, RELEASE, RENEW } from '../../support/share-member.ts';
+import {
+  ACCEPT,
+  deliveredBy,
+  GAP,
+  partitionsOf,
+  type RawShareMember,
+  REJECT,
+  RELEASE,
+  RENEW,
+} from '../../support/share-member.ts';
 import { GROUP, LOCK_MS, Scene, TOPIC } from './scene.ts';
 
 const STRICT = { shareAcquireMode: 1 };
@@ -65,23 +76,123 @@ describe('the limits on separate ranges of records', () => {
       expect(await second.take({ maxWaitMs: 1000 })).toContain('0-0#2');
     }));
 
-  it('keep a group that has its share of the share coordinator from storing more of them', () =>
+  it.each([ACCEPT, REJECT, GAP])('never refuse to complete the oldest records (type %i)', (type) =>
     Scene.of({}, async (scene) => {
-      const replay = vi.spyOn(ShareShard.prototype, 'replay');
-      onTestFinished(() => replay.mockRestore());
+      const open = vi.spyOn(SharePartitions.prototype, 'open');
+      onTestFinished(() => open.mockRestore());
       await scene.produce(400);
       const member = await scene.member();
       await member.take();
-      await member.say(...alternating);
-      const shard = replay.mock.contexts[0] as ShareShard;
-      expect(shard.batchCount).toBe(100);
-      expect([...shard.groupBatches]).toEqual([[GROUP, 100]]);
-      shard.groupBatches.set(GROUP, 50_000);
-      expect(await member.say([301, 301, ACCEPT])).toBe('POLICY_VIOLATION');
-      expect(await member.say([0, 0, RELEASE])).toBe('NONE');
-      expect(await member.say([2, 2, ACCEPT])).toBe('NONE');
+      await member.say(...alternating.slice(5));
+      (open.mock.contexts[0] as SharePartitions).ports.runs.capacity = 0;
+      expect(await member.say([1, 2, type])).toBe('POLICY_VIOLATION');
+      expect(await member.say([0, 2, type])).toBe('NONE');
+    }),
+  );
+
+  it('stay with the client that the group was first served for', () =>
+    Scene.of({}, async (scene) => {
+      const open = vi.spyOn(SharePartitions.prototype, 'open');
+      onTestFinished(() => open.mockRestore());
+      await scene.produce(400);
+      const [first, second] = [await scene.member(), await scene.member('second', 'other-host')];
+      await first.take();
+      await first.say(...alternating);
+      await second.take();
+      await first.say([0, 0, RELEASE]);
+      const { runs } = (open.mock.contexts[0] as SharePartitions).ports;
+      const clients = [open.mock.calls[0]![0].client, open.mock.calls.at(-1)![0].client];
+      expect(clients.map((client) => runs.heldBy(client) > 0)).toEqual([true, false]);
+    }));
+
+  /** Stores 100 ranges in a new group, ends its session, and returns the error of the acknowledgement. */
+  const scatter = async (scene: Scene, group: string, host: string): Promise<string> => {
+    const member = await scene.otherGroup(group, {}, host);
+    await member.take();
+    const error = await member.say(...alternating);
+    await member.acknowledge({}, { shareSessionEpoch: -1 });
+    await scene.world.sleep(100);
+    return error;
+  };
+
+  it('give a client with many groups one share of the share coordinator, even after a restart', () =>
+    Scene.of({ broker: { 'samsa.coordinator.max.state.bytes': '2000000' } }, async (scene) => {
+      await scene.produce(200);
+      let groups = 0;
+      for (const round of [1, 2, 3]) {
+        while ((await scatter(scene, `g${groups++}`, 'greedy')) === 'NONE') expect(groups).toBeLessThan(100);
+        expect(await scatter(scene, `honest${round}`, 'honest')).toBe('NONE');
+        await scene.crash();
+      }
     }));
 });
+
+describe('when each turn of the event loop has time for only one operation', () => {
+  /** Runs `play` with 8 partitions whose only record `member` holds. Each turn takes 10 ms of virtual time. */
+  const overloaded = (play: (scene: Scene, member: RawShareMember) => Promise<void>) =>
+    Scene.of({ partitions: 8 }, async (scene) => {
+      const open = vi.spyOn(SharePartitions.prototype, 'open');
+      onTestFinished(() => open.mockRestore());
+      await scene.send(Array.from({ length: 8 }, (_, partition) => ({ partition, value: 'job' })));
+      const member = await scene.member('first');
+      for (let held = 0; held < 8; ) held += deliveredBy(await member.fetch()).length;
+      let nowMs = 0;
+      const clock = {
+        monotonic: () => (nowMs += 10),
+        nextTurn: (run) => void scene.world.time.after(10, run),
+      } as Clock;
+      Object.assign((open.mock.contexts[0] as SharePartitions).ports, { turns: new TurnBudget(clock) });
+      await play(scene, member);
+    });
+
+  it.each<[string, (member: RawShareMember, scene: Scene) => unknown]>([
+    ['a disconnect', (member) => member.link.close()],
+    ['expiring locks', (_, scene) => scene.world.sleep(LOCK_MS)],
+    ['an acknowledgement', (member) => member.acknowledge(Array(8).fill([[0, 0, RELEASE]]))],
+  ])('%s changes one partition per turn', (_, release) =>
+    overloaded(async (scene, member) => {
+      const times: number[] = [];
+      const write = ClusterPersister.prototype.write;
+      const spy = vi.spyOn(ClusterPersister.prototype, 'write');
+      spy.mockImplementation(function (this: ClusterPersister, ...args) {
+        times.push(scene.nowMs);
+        return write.apply(this, args);
+      });
+      onTestFinished(() => spy.mockRestore());
+      await release(member, scene);
+      await scene.world.sleep(1000);
+      expect(times).toHaveLength(8);
+      expect(times.at(-1)! - times[0]!).toBeGreaterThan(69);
+    }),
+  );
+
+  it('a member that reconnects keeps the records that it acquires while its old session is being released', () =>
+    overloaded(async (scene, member) => {
+      await scene.send([{ partition: 7, value: 'job' }]);
+      const again = await scene.member('first');
+      member.link.close();
+      await scene.world.sleep(AT_ONCE_MS);
+      const delivered = deliveredBy(await again.fetch({ maxWaitMs: 1000 }));
+      expect(delivered).toContainEqual(expect.objectContaining({ partition: 7, offset: 1 }));
+      await scene.world.sleep(1000);
+      const { responses } = await again.acknowledge({ 7: [[0, 1, ACCEPT]] });
+      expect(responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE);
+    }));
+});
+
+it('a request cannot make a leader describe a partition many times', () =>
+  Scene.of({}, async (scene) => {
+    const link = await scene.client.any();
+    const group = (count: number) => ({
+      groupId: GROUP,
+      topics: [{ topicName: TOPIC, partitions: Array(count).fill(0) }],
+    });
+    const describe = async (...groups: ReturnType<typeof group>[]) =>
+      (await link.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups, asksLeader: true, asksStates: true })).groups[0]!;
+    expect((await describe(group(900))).topics[0]!.partitions).toHaveLength(1);
+    expect((await describe(group(1), group(1))).errorCode).toBe(ErrorCode.INVALID_REQUEST);
+    expect((await describe(group(3000))).errorCode).toBe(ErrorCode.INVALID_REQUEST);
+  }));
 
 describe('record acquisition', () => {
   it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>

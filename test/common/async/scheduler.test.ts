@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
-import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { Scheduler, TurnBudget } from '../../../src/common/async/scheduler.ts';
+import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 it('the scheduler runs one long work item per event loop turn, in FIFO order', async () => {
@@ -71,4 +71,22 @@ it('a task that is split into steps keeps running until its time slice is used u
     return `others had ${others} turns`;
   }
   expect(await scheduler.slices().run(steps())).toBe('others had 6 turns');
+});
+
+it("a turn budget runs each client's steps in order, and lets clients take turns", () => {
+  const due: (() => void)[] = [];
+  let [nowMs, ran] = [0, ''];
+  const budget = new TurnBudget({ monotonic: () => nowMs, nextTurn: (callback) => void due.push(callback) } as Clock);
+  const steps = (name: string, count: number) => () => {
+    nowMs += 5;
+    ran += name;
+    return --count > 0;
+  };
+  budget.run('greedy', steps('a', 5));
+  budget.run('greedy', steps('b', 1));
+  budget.run('modest', steps('x', 1));
+  for (const expected of ['aa', 'aaax', 'aaaxaa', 'aaaxaab', 'aaaxaab']) {
+    expect(ran).toBe(expected);
+    for (const callback of due.splice(0)) callback();
+  }
 });

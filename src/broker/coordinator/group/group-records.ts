@@ -122,9 +122,9 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
 export const GROUP_BYTES = 3000;
 /**
  * The estimated heap memory, in bytes, that one share partition's state uses on the share coordinator and on the
- * partition leader.
+ * partition leader, including the ranges of records that they keep without a further charge.
  */
-export const SHARE_PARTITION_BYTES = 2000;
+export const SHARE_PARTITION_BYTES = 10_000;
 
 /** Estimates the memory used by state that is derived from a record but not stored in it. */
 function derivedBytes({ kind, value }: GroupRecord): number {

@@ -16,7 +16,7 @@ import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
  * The placeholder owner of state loaded from the log. Records do not identify the client that caused them, so the real
  * owner is unknown.
  */
-const LOADED = 'state loaded from the log';
+export const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
 /**
  * The memory overhead of each record in the timeline structures of the shard and the ledger, in bytes. See ADR 0078 for
@@ -30,7 +30,7 @@ const RECORD_BYTES = 600;
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
 
-const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
+export const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
 /**
  * The kind of memory that a request needs: `new` for new state, or `growth` for enlarging an existing member or

@@ -47,6 +47,8 @@ const MAX_BACKOFF_MS = 200;
 const WATCH_INTERVAL_MS = 250;
 /** The maximum number of calls per request, chosen to keep requests and responses well below their size limits. */
 const MAX_CALLS_PER_REQUEST = 500;
+/** A partition can have 20,000 state batches, and a response is decoded in one step. */
+const MAX_READS_PER_REQUEST = 4;
 
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([
   'COORDINATOR_NOT_AVAILABLE',
@@ -155,7 +157,8 @@ export class ClusterPersister implements Persister {
       const name = `${brokerId} ${call.request.kind} ${call.key.groupId}`;
       const request = requests.get(name) ?? { brokerId, calls: [] };
       requests.set(name, request);
-      if (request.calls.push(call) === MAX_CALLS_PER_REQUEST) void this.#send(brokerId, request.calls.splice(0));
+      const maxCalls = call.request.kind === 'read' ? MAX_READS_PER_REQUEST : MAX_CALLS_PER_REQUEST;
+      if (request.calls.push(call) === maxCalls) void this.#send(brokerId, request.calls.splice(0));
     }
     for (const { brokerId, calls } of requests.values()) if (calls.length > 0) void this.#send(brokerId, calls);
     this.#watchAttempts();

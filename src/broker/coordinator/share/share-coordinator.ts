@@ -9,7 +9,6 @@ import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
-import { textKey } from '../../../common/collections/safe-keys.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -18,11 +17,11 @@ import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
+import type { StateBudget } from '../runtime/state-budget.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {
-  checkGrowth,
   checkNotNegative,
   deleteState,
   initializeState,
@@ -35,11 +34,6 @@ import {
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
-
-/** The state batches of one broker, about 50 MB. They outlast sessions, so the leaders' limit does not bound them. */
-const MAX_STATE_BATCHES = 500_000;
-/** One group may have this fraction of the free batches, which a leader loads or releases in about 100 ms. */
-const GROUP_SHARE = 1 / 12;
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
@@ -54,6 +48,8 @@ export interface ShareCoordinatorOptions {
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: ShareCoordinatorConfig;
+  /** Pays for the state batches. They outlast sessions, so the leaders' limit does not bound them. */
+  readonly budget: StateBudget;
   readonly numPartitions: () => number;
   /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;
@@ -73,7 +69,6 @@ export interface ShardSummary {
 export class ShareCoordinator implements Coordinator, Persister {
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
-  readonly #loaded = new Set<ShareShard>();
   readonly #upkeep: BackgroundTasks;
   /**
    * Periodic maintenance starts only when this broker first becomes the leader of a state partition, because a broker
@@ -89,7 +84,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     this.#runtime = new CoordinatorRuntime({
       topic: SHARE_GROUP_STATE_TOPIC,
       serde: shareRecordSerde,
-      buildShard: (ports) => new ShareShard(ports, this.#loaded),
+      buildShard: (ports) => new ShareShard(ports, options.budget.pool),
       writer,
       clock,
       scheduler,
@@ -133,22 +128,10 @@ export class ShareCoordinator implements Coordinator, Persister {
   }
 
   async write(key: SharePartitionKey, write: StateWrite): Promise<void> {
-    const { clock, onWritten } = this.#options;
+    const { clock, onWritten, budget } = this.#options;
     const startMs = clock.monotonic();
-    await this.#decide('write-state', key, (situation) => {
-      const decision = writeState(situation, write);
-      checkGrowth(situation.stored!, write, () => this.#spareBatches(key.groupId));
-      return decision;
-    });
+    await this.#decide('write-state', key, (situation) => writeState(situation, write, budget));
     onWritten(clock.monotonic() - startMs);
-  }
-
-  #spareBatches(groupId: string): number {
-    const group = textKey(groupId);
-    let spare = GROUP_SHARE * MAX_STATE_BATCHES;
-    for (const { batchCount, groupBatches } of this.#loaded)
-      spare -= GROUP_SHARE * batchCount + (groupBatches.get(group) ?? 0);
-    return Math.max(0, spare);
   }
 
   delete(key: SharePartitionKey): Promise<void> {

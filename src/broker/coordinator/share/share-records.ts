@@ -32,9 +32,11 @@ export interface ShareSnapshot extends ShareUpdate {
   readonly writeTimestamp: number;
 }
 
-export type ShareRecord =
+/** `owner` is not encoded. See `StoredState.owner`. */
+export type ShareRecord = { readonly owner?: string } & (
   | { readonly kind: 'snapshot'; readonly key: SharePartitionKey; readonly value: ShareSnapshot | null }
-  | { readonly kind: 'update'; readonly key: SharePartitionKey; readonly value: ShareUpdate };
+  | { readonly kind: 'update'; readonly key: SharePartitionKey; readonly value: ShareUpdate }
+);
 
 const SNAPSHOT = 0;
 const UPDATE = 1;

@@ -1,6 +1,7 @@
 /** The state of one __share_group_state partition, as managed by the coordinator runtime. */
-import { textKey } from '../../../common/collections/safe-keys.ts';
+import type { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
+import { LOADED } from '../runtime/state-budget.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import { type SharePartitionKey, UNINITIALIZED } from './persister.ts';
@@ -19,6 +20,18 @@ export interface StoredState {
   readonly numUpdates: number;
   /** The log offset of the latest snapshot. The state does not depend on any record before this offset. */
   readonly snapshotOffset: Offset;
+  /** The client that pays for the batches. As for all coordinator state, it is unknown after loading. */
+  readonly owner: string;
+}
+
+/** The batches that a share partition may always store. `SHARE_PARTITION_BYTES` includes them. */
+const FREE_BATCHES = 64;
+/** A batch takes about 100 bytes here, and up to two runs at the partition leader. */
+const BATCH_BYTES = 600;
+
+/** What this many batches of one share partition cost in the `StateBudget`. */
+export function bytesOfBatches(count: number): number {
+  return Math.max(0, count - FREE_BATCHES) * BATCH_BYTES;
 }
 
 /**
@@ -40,15 +53,12 @@ export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
   /** The state of each share partition, keyed by its coordinator key. */
   readonly states: TimelineMap<string, StoredState>;
-  /** The number of state batches in `states`. */
-  batchCount = 0;
-  /** The same number for each group that has any, keyed by `textKey`. */
-  readonly groupBatches = new Map<string, number>();
-  readonly #loaded: Set<ShareShard>;
+  readonly #pool: FairPool;
+  /** The bytes that this shard has taken from the pool, by owner. */
+  readonly #held = new Map<string, number>();
 
-  /** @param loaded contains this shard while it is loaded */
-  constructor({ partition, registry }: ShardPorts<ShareRecord>, loaded: Set<ShareShard>) {
-    this.#loaded = loaded;
+  constructor({ partition, registry }: ShardPorts<ShareRecord>, pool: FairPool) {
+    this.#pool = pool;
     this.partition = partition.partition;
     this.states = new TimelineMap(registry);
   }
@@ -61,46 +71,51 @@ export class ShareShard implements Shard<ShareRecord> {
   }
 
   #count(stored: StoredState | undefined, sign: 1 | -1): void {
-    if (stored === undefined || stored.state.stateBatches.length === 0) return;
-    const [group, change] = [textKey(stored.key.groupId), sign * stored.state.stateBatches.length];
-    const count = (this.groupBatches.get(group) ?? 0) + change;
-    this.batchCount += change;
-    if (count > 0) this.groupBatches.set(group, count);
-    else this.groupBatches.delete(group);
+    const bytes = sign * bytesOfBatches(stored?.state.stateBatches.length ?? 0);
+    if (stored === undefined || bytes === 0) return;
+    const heldBytes = (this.#held.get(stored.owner) ?? 0) + bytes;
+    this.#pool.take(stored.owner, bytes);
+    if (heldBytes > 0) this.#held.set(stored.owner, heldBytes);
+    else this.#held.delete(stored.owner);
   }
 
-  #replay(offset: Offset, name: string, { kind, key, value }: ShareRecord): void {
+  #replay(offset: Offset, name: string, { kind, key, value, owner: newOwner }: ShareRecord): void {
     if (value === null) {
       this.states.delete(name);
       return;
     }
     const before = this.states.get(name);
     const highestLeaderEpoch = Math.max(before?.highestLeaderEpoch ?? -1, value.leaderEpoch);
+    const owner = newOwner ?? before?.owner ?? LOADED;
     if (kind === 'snapshot') {
-      this.states.set(name, { key, state: value, highestLeaderEpoch, numUpdates: 0, snapshotOffset: offset });
+      this.states.set(name, { key, state: value, highestLeaderEpoch, numUpdates: 0, snapshotOffset: offset, owner });
       return;
     }
     const { state = PRUNED, numUpdates = 0, snapshotOffset = offset } = before ?? {};
-    const after = { key, state: updated(state, value), highestLeaderEpoch, numUpdates: numUpdates + 1, snapshotOffset };
+    const after = {
+      key,
+      state: updated(state, value),
+      highestLeaderEpoch,
+      numUpdates: numUpdates + 1,
+      snapshotOffset,
+      owner,
+    };
     this.states.set(name, after);
   }
 
-  onLoaded(): void {
-    this.#loaded.add(this);
-  }
-
   onUnloaded(): void {
-    this.#loaded.delete(this);
+    for (const [owner, bytes] of this.#held) this.#pool.release(owner, bytes);
+    this.#held.clear();
   }
 
   onReverted(): void {
-    this.batchCount = 0;
-    this.groupBatches.clear();
+    this.onUnloaded();
     for (const stored of this.states.values()) this.#count(stored, 1);
   }
 
   // These methods do nothing, because share state records are never transactional, and the shard has no waiting requests.
   replayEndTransaction(): void {}
+  onLoaded(): void {}
   onStopping(): void {}
 }
 

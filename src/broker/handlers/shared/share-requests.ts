@@ -3,18 +3,14 @@
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { type PartitionId, partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
-import { nextTurn } from '../../../common/async/sleep.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
 import type { ShareMember } from '../../share/share-sessions.ts';
 import { checkTopicAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
-import type { RequestContext } from '../request-context.ts';
+import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
-
-/** Each acknowledge type takes one byte in a request, but can take microseconds to apply and persist. */
-const MAX_TYPES_PER_TURN = 10_000;
 
 /** The maximum length of a member ID, which is the length of a hyphenated UUID. */
 const MAX_MEMBER_ID = 36;
@@ -94,7 +90,7 @@ export function ledPartition(topic: string, { topicId, partition }: PartitionId,
   return found;
 }
 
-/** Applies the acknowledgements, in one turn unless there are very many. Resolves when all are persisted or have failed. */
+/** Applies the acknowledgements, in one turn if there is time. Resolves when all are persisted or have failed. */
 export async function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
@@ -127,15 +123,14 @@ export async function acknowledgeAll(
     }
   };
   const results: Promise<Acknowledged>[] = [];
-  let types = 0;
-  for (const each of requested) {
-    if (types > MAX_TYPES_PER_TURN) {
-      types = 0;
-      await nextTurn(broker.shares.ports.clock);
-    }
-    results.push(acknowledge(each));
-    for (const { acknowledgeTypes } of each.batches) types += acknowledgeTypes.length;
-  }
+  await new Promise<void>((resolve) => {
+    broker.shares.ports.turns.run(broker.shares.ownerOf(groupId, poolClientOf(context)), () => {
+      const each = requested[results.length];
+      if (each === undefined) resolve();
+      else results.push(acknowledge(each));
+      return each !== undefined;
+    });
+  });
   return Promise.all(results);
 }
 

@@ -2,10 +2,12 @@
  * These tests cover timing and failures. Individual requests are compared with Apache Kafka in
  * compat-tests/differential.
  */
+
 import { expect, it } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches, records } from '../../../../protocol/records/batch.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { StateBudget } from '../../../../src/broker/coordinator/runtime/state-budget.ts';
 import type { SharePartitionKey } from '../../../../src/broker/coordinator/share/persister.ts';
 import { ShareCoordinator } from '../../../../src/broker/coordinator/share/share-coordinator.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';
@@ -52,6 +54,7 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
     scheduler: new Scheduler(clock),
     image: () => world.image,
     logger: silentLogger,
+    budget: new StateBudget(2 ** 30, clock, silentLogger),
     numPartitions: () => 1,
     onWritten: () => {},
     config: {
