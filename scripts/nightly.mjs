@@ -26,7 +26,8 @@ const selected = all.filter((name) => words.length === 0 || words.some((word) =>
 const names = inShard(selected, options.shard);
 
 if (options.list) {
-  for (const name of names) console.log(`${name.padEnd(32)}node ${nightlyJobs.get(name).args.join(' ')}`);
+  const width = Math.max(...names.map(({ length }) => length));
+  for (const name of names) console.log(`${name.padEnd(width)}  node ${nightlyJobs.get(name).args.join(' ')}`);
 } else {
   const results = names.map(run);
   console.log(['=== summary', ...results.map(({ line }) => line)].join('\n'));
