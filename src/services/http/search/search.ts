@@ -65,7 +65,7 @@ export async function search(
   await examine([]);
   const found: ConsumedMessage[] = [];
   let searched = 0;
-  let [readBytes, foundBytes] = [0, 0];
+  let [readBytes, foundBytes, foundKeptBytes] = [0, 0, 0];
   const startMs = clock.monotonic();
   const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
   const isOver = (): boolean => readBytes >= MAX_BYTES || leftMs(Math.max(MAX_MS, maxWaitMs)) === 0;
@@ -87,7 +87,7 @@ export async function search(
     const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
     memory.shrink(heldBytes);
-    heldBytes = [...found, ...piece].reduce((sum, each) => sum + keptBytes(each), 0);
+    heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
     if (!memory.grow(heldBytes)) throw new NoMemory();
     for (let at = 0; at < piece.length; ) {
       for (const isMatch of await examine(piece.slice(at))) {
@@ -97,6 +97,7 @@ export async function search(
         detach(message);
         found.push(message);
         foundBytes += messageBytes(message);
+        foundKeptBytes += keptBytes(message);
         if (isFull()) break;
       }
       if (!isFull() && !isOver()) continue;
