@@ -26,7 +26,7 @@ import { alterShareOffsets } from '../client/share/share-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
-import type { EmbeddedLink } from './link.ts';
+import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
 import { Signal } from './signal.ts';
 
 /** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
@@ -93,20 +93,15 @@ export interface ResetSteps {
 
 export class ConnectedConsumers {
   readonly #clock: Clock;
-  readonly #ownClientId: string;
   readonly #connections = new Map<object, Connection>();
   readonly #groups = new Map<string, Members>();
   #reset: RunningReset | undefined;
   #changed = new Signal();
   #isClosed = false;
 
-  /**
-   * @param clock real time, since that is what clients run on
-   * @param ownClientId the ID of the built-in clients, which perform the reset
-   */
-  constructor(clock: Clock, ownClientId: string) {
+  /** @param clock real time, since that is what clients run on */
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#ownClientId = ownClientId;
   }
 
   /**
@@ -152,7 +147,7 @@ export class ConnectedConsumers {
   /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
   intercept({ handler, context, observed }: Intercepted): Promise<void> | undefined {
     // In-process clients end with the reset, and brokers are not consumers.
-    if (context.clientPort === 0 || context.clientId === this.#ownClientId || isReplication(observed)) return undefined;
+    if (context.clientPort === 0 || context.clientId === OWN_CLIENT_ID || isReplication(observed)) return undefined;
     // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
     const recreated = observed.is(METADATA) ? this.#reset?.recreated : undefined;
     if (recreated !== undefined && this.#connectedClientIds().has(context.clientId)) return recreated.raised;

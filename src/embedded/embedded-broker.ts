@@ -61,38 +61,23 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   /** @internal */
   protected readonly diagnostics: TestDiagnostics;
   readonly faults: FaultInjector;
-  readonly #relaunch: EmbeddedParts['relaunch'];
+  readonly #parts: Omit<EmbeddedParts, 'launched'>;
   #launched: LaunchedBroker;
-  readonly #topics: readonly NewTopic[];
-  readonly #init: Init | undefined;
-  readonly #clock: AdjustableClock;
-  readonly #faults: Faults;
-  readonly #earlierTopics: EarlierTopics;
-  readonly #consumers: ConnectedConsumers;
-  readonly #cleanUp: () => Promise<void>;
   /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('broker');
 
   /** @internal */
-  constructor(parts: EmbeddedParts) {
-    const { launched, relaunch, topics, init, clock, faults, earlierTopics, consumers, wallClock, cleanUp } = parts;
+  constructor({ launched, ...parts }: EmbeddedParts) {
     // Include the node ID in the transactional ID, since other brokers in the cluster may also be embedded.
     super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
     this.#launched = launched;
-    this.#relaunch = relaunch;
-    this.wallClock = wallClock;
+    this.#parts = parts;
+    this.clock = parts.clock;
+    this.brokerClock = parts.clock;
+    this.wallClock = parts.wallClock;
     this.diagnostics = parts.diagnostics;
-    this.#cleanUp = cleanUp;
-    this.brokerClock = clock;
-    this.clock = clock;
-    this.#clock = clock;
-    this.faults = faults;
-    this.#faults = faults;
-    this.#earlierTopics = earlierTopics;
-    this.#consumers = consumers;
-    this.#topics = topics;
-    this.#init = init;
+    this.faults = parts.faults;
   }
 
   get #broker(): Broker {
@@ -213,29 +198,29 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
    * topics, which are recreated empty, from offset 0.
    */
   reset(): Promise<void> {
-    return this.#lifetime.reset(() => this.#faults.expectations.verifyAfter(() => this.#reset()));
+    return this.#lifetime.reset(() => this.#parts.faults.expectations.verifyAfter(() => this.#reset()));
   }
 
   async #reset(): Promise<void> {
     this.forgetContent();
-    this.#faults.abandon();
-    await this.#clock.rewind();
+    this.#parts.faults.abandon();
+    await this.#parts.clock.rewind();
     const failure = this.#launched.failure();
     if (failure !== undefined) {
-      if (this.#relaunch === null) throw failure;
+      if (this.#parts.relaunch === null) throw failure;
       const addresses = addressesOf(this.#launched);
       // Ignore errors, because a broker whose disk has failed cannot stop cleanly, and its data is no longer needed.
       await this.#launched.stop().catch(() => {});
       this.forgetDiagnostics();
-      this.#launched = await this.#relaunch(addresses);
+      this.#launched = await this.#parts.relaunch(addresses);
       return;
     }
     const { broker, client, http, initOptions } = this.#launched;
     await http?.reset();
-    await this.#consumers.reset(client, {
+    await this.#parts.consumers.reset(client, {
       wipe: () => this.#wipe(),
       seed: async () => {
-        await this.#init?.apply(broker, initOptions);
+        await this.#parts.init?.apply(broker, initOptions);
         this.forgetDiagnostics();
       },
     });
@@ -247,10 +232,10 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     const { broker, client, initOptions } = this.#launched;
     const [gone] = await Promise.all([
       broker.reset(),
-      this.#init?.createTopics(broker, initOptions),
-      createMissingTopics(client, this.#topics),
+      this.#parts.init?.createTopics(broker, initOptions),
+      createMissingTopics(client, this.#parts.topics),
     ]);
-    this.#earlierTopics.add(gone);
+    this.#parts.earlierTopics.add(gone);
   }
 
   /**
@@ -258,18 +243,20 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
    * closing, the first call rejects if `faults.verify()` would have thrown.
    */
   close(): Promise<void> {
-    return this.#faults.expectations.verifyAfter(() => this.#lifetime.close((resetDone) => this.#close(resetDone)));
+    return this.#parts.faults.expectations.verifyAfter(() =>
+      this.#lifetime.close((resetDone) => this.#close(resetDone)),
+    );
   }
 
   async #close(resetDone: Promise<void>): Promise<void> {
     this.forgetContent();
-    this.#faults.abandon();
-    this.#consumers.close();
+    this.#parts.faults.abandon();
+    this.#parts.consumers.close();
     await resetDone;
     try {
       await this.#launched.stop();
     } finally {
-      await this.#cleanUp();
+      await this.#parts.cleanUp();
     }
   }
 }

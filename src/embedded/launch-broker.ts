@@ -49,7 +49,6 @@ export interface StartBrokerOptions {
   readonly logger?: Logger | ConsoleLike;
 }
 
-const OWN_CLIENT_ID = 'samsa-embedded';
 const HOST = '127.0.0.1';
 const EMBEDDED_CONFIGS = {
   // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. Capping the fetch
@@ -77,9 +76,9 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   const wallClock = new SystemClock();
   const clock = new AdjustableClock(wallClock);
   let ports: StoragePorts = {};
-  const faults = new Faults({ clock, disk: () => ports.fs ?? null, ownClientId: OWN_CLIENT_ID });
+  const faults = new Faults({ clock, disk: () => ports.fs ?? null });
   const earlierTopics = new EarlierTopics();
-  const consumers = new ConnectedConsumers(options.consumerClock ?? wallClock, OWN_CLIENT_ID);
+  const consumers = new ConnectedConsumers(options.consumerClock ?? wallClock);
   const diagnostics = { trace: new TraceLog(), findings: new FindingLog(), clock: wallClock };
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);
@@ -96,7 +95,6 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       topics,
       init,
       defersHttp,
-      ownClientId: OWN_CLIENT_ID,
       advice: setup.isInMemory
         ? 'call reset() to start a new one'
         : 'close it, repair the disk, and start a new one with the same directory',

@@ -3,19 +3,15 @@ import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Interceptor } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import { Broker } from '../broker/node/broker.ts';
+import type { NodeOptions } from '../broker/node/open-node.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
-import type { FileSystem } from '../common/platform/files/file-system.ts';
-import type { Logger } from '../common/platform/logging/logger.ts';
-import type { Network } from '../common/platform/network/network.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
-import type { Random } from '../common/platform/random.ts';
-import type { Executor } from '../common/platform/workers/executor.ts';
-import type { Sandbox } from '../common/platform/workers/sandbox.ts';
 import type { ApplyOptions, Init } from '../services/init/init.ts';
 import type { ServedHttp } from './deferred-http.ts';
+import { OWN_CLIENT_ID } from './link.ts';
 import { serveHttpLazily } from './serve-http.ts';
 import { createMissingTopics } from './start-topics.ts';
 
@@ -33,30 +29,19 @@ export interface InternalOptions {
   readonly consumerClock?: Clock;
 }
 
-export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {
+export interface LaunchOptions
+  extends Pick<InternalOptions, 'defersHttp'>,
+    Pick<NodeOptions, 'fs' | 'executor' | 'sandbox' | 'livenessClock' | 'random' | 'network' | 'logger'> {
   readonly settings: Settings;
   /** The cluster ID with which an empty data directory is formatted. Default: a random ID. */
   readonly clusterId?: string;
-  readonly fs?: FileSystem;
-  readonly executor?: Executor;
-  readonly sandbox?: Sandbox;
   readonly clock: Clock;
-  /** See `NodeOptions`. */
-  readonly livenessClock?: Clock;
-  readonly random?: Random;
-  readonly network?: Network;
-  readonly logger: Logger;
   readonly intercept: Interceptor;
   readonly testDiagnostics: TestDiagnostics;
   /** Topics to create before the broker is returned. */
   readonly topics: readonly NewTopic[];
   /** State to apply before the broker is returned. */
   readonly init?: Init | undefined;
-  /**
-   * The client ID of the built-in client. If the broker fails, this client's requests are rejected with the cause of
-   * the failure.
-   */
-  readonly ownClientId: string;
   /** Recovery advice to append to the error message after a failure. */
   readonly advice: string;
 }
@@ -95,7 +80,6 @@ export async function launch({
   topics,
   init,
   intercept,
-  ownClientId,
   advice,
   defersHttp = false,
   ...ports
@@ -121,15 +105,15 @@ export async function launch({
     intercept(intercepted) {
       // After the broker has failed, report the underlying cause to the built-in client. Other clients get
       // KAFKA_STORAGE_ERROR.
-      if (failure !== undefined && intercepted.context.clientId === ownClientId)
+      if (failure !== undefined && intercepted.context.clientId === OWN_CLIENT_ID)
         throw new CloseConnection(failure.message);
       return intercept(intercepted);
     },
     ...ports,
   });
   try {
-    const client = broker.localClient({ clientId: ownClientId, maxRecordBytes: Number.POSITIVE_INFINITY });
-    const initOptions = { clientId: ownClientId, listenerName: config.interBrokerListenerName };
+    const client = broker.localClient({ clientId: OWN_CLIENT_ID, maxRecordBytes: Number.POSITIVE_INFINITY });
+    const initOptions = { clientId: OWN_CLIENT_ID, listenerName: config.interBrokerListenerName };
     await init?.apply(broker, initOptions);
     await createMissingTopics(client, topics);
     const http = await serveHttpLazily({ config, broker, clock: ports.clock }, defersHttp);

@@ -6,6 +6,9 @@ import type { LocalApi } from '../client/local/local-requests.ts';
 import type { Message } from '../client/messages.ts';
 import type { ProduceOptions } from '../client/producer.ts';
 
+/** The client ID of the built-in clients. A fault affects their requests only if it names this ID. */
+export const OWN_CLIENT_ID = 'samsa-embedded';
+
 /** The client behind the helper methods of an embedded broker or cluster. */
 export type EmbeddedLink = Pick<
   LocalClient,

@@ -197,8 +197,8 @@ export class LocalClient {
     return createTopics((...request) => this.#requests.send(...request), topics, options);
   }
 
-  deleteTopics(names: readonly string[], options?: Pick<CreateTopicsOptions, 'timeoutMs'>): Promise<DeletedTopic[]> {
-    return deleteTopics((...request) => this.#requests.send(...request), names, options);
+  deleteTopics(names: readonly string[]): Promise<DeletedTopic[]> {
+    return deleteTopics((...request) => this.#requests.send(...request), names);
   }
 
   #tracedSend<T>(topic: string, count: number, work: () => Promise<T>): Promise<T> {

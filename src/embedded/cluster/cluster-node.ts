@@ -33,11 +33,6 @@ const BROKERS = 'BROKERS';
 const BROKER_PORT = 9094;
 const DEFAULT_PROTOCOLS = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL';
 const DIRECTORY = resolve('/samsa');
-/**
- * The client ID used by the built-in clients of the cluster and its brokers. By default, faults do not affect their
- * requests.
- */
-export const OWN_CLIENT_ID = 'samsa-embedded';
 
 /** State shared by all brokers of a cluster. */
 export interface ClusterParts {
@@ -136,7 +131,6 @@ export class ClusterNode implements ClusterBroker {
     this.faults = new Faults({
       clock: testClock,
       disk: () => this.#machine.disk,
-      ownClientId: OWN_CLIENT_ID,
       expectations: parts.faults.expectations,
     });
     this.client = {
@@ -244,7 +238,6 @@ export class ClusterNode implements ClusterBroker {
       intercept: inOrder([consumers, faults, this.faults, earlierTopics]),
       testDiagnostics: this.#parts.diagnostics,
       topics: [],
-      ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',
     });
   }

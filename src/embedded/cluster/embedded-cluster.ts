@@ -14,11 +14,11 @@ import type { Init } from '../../services/init/init.ts';
 import type { TestClock } from '../embedded-broker.ts';
 import { EmbeddedClient, type WaitOptions } from '../embedded-client.ts';
 import { Lifetime } from '../lifetime.ts';
-import type { EmbeddedLink } from '../link.ts';
+import { type EmbeddedLink, OWN_CLIENT_ID } from '../link.ts';
 import { createMissingTopics } from '../start-topics.ts';
 import { ClusterLink } from './cluster-link.ts';
 import { CLIENTS } from './cluster-network.ts';
-import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
+import type { ClusterBroker, ClusterNode, ClusterParts } from './cluster-node.ts';
 
 /** How long the cluster's built-in client retries a request. */
 const TIMEOUT_MS = 30_000;

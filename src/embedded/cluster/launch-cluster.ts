@@ -17,7 +17,7 @@ import { type InternalOptions, type Settings, schemaRegistrySettings } from '../
 import { loadInit } from '../load-init.ts';
 import { newTopics, type StartTopics } from '../start-topics.ts';
 import { ClusterNetwork } from './cluster-network.ts';
-import { ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
+import { ClusterNode, type ClusterParts } from './cluster-node.ts';
 import { EmbeddedCluster } from './embedded-cluster.ts';
 
 /**
@@ -66,9 +66,9 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     controllers: ids.slice(0, controllerCount(brokers)),
     settings: { ...clusterConfigs(brokers), ...schemaRegistrySettings(options.schemaRegistry), ...configs },
     network: new ClusterNetwork(new SimulatedNetwork({ clock, random: systemRandom })),
-    faults: new Faults({ clock: testClock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
+    faults: new Faults({ clock: testClock, disk: () => null }),
     earlierTopics: new EarlierTopics(),
-    consumers: new ConnectedConsumers(options.consumerClock ?? clock, OWN_CLIENT_ID),
+    consumers: new ConnectedConsumers(options.consumerClock ?? clock),
     clock,
     diagnostics: { trace: new TraceLog(), findings: new FindingLog() },
     nodeClock,

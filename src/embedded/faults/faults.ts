@@ -5,6 +5,7 @@ import { CloseConnection } from '../../broker/handlers/handler.ts';
 import type { RequestContext } from '../../broker/handlers/request-context.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { MemoryFileSystem } from '../../common/platform/files/memory-file-system.ts';
+import { OWN_CLIENT_ID } from '../link.ts';
 import { ActiveFault, type HeldRequest, type InjectedFault } from './active-fault.ts';
 import { failEntries, hasEntryErrors } from './entry-errors.ts';
 import { Expectations } from './expectations.ts';
@@ -22,11 +23,6 @@ export interface FaultsOptions {
   readonly clock: Clock;
   /** The broker's current disk, or null if it does not support fault injection. */
   readonly disk: () => MemoryFileSystem | null;
-  /**
-   * The client ID of the broker's built-in client. A fault affects that client only if the fault's `clientId` is set to
-   * this ID.
-   */
-  readonly ownClientId: string;
   /** Shared by a cluster and its brokers, so that one `verify` covers them all. */
   readonly expectations?: Expectations;
 }
@@ -81,7 +77,7 @@ export class Faults {
     if (this.#active.size === 0) return this.#held.get(context.session);
     const candidate = candidateOf(intercepted);
     const request = { api: candidate.api, clientId: candidate.clientId };
-    const isInternal = request.clientId === this.#options.ownClientId || BROKER_CLIENT_ID.test(request.clientId);
+    const isInternal = request.clientId === OWN_CLIENT_ID || BROKER_CLIENT_ID.test(request.clientId);
     const matching = [...this.#active].filter(
       ({ fault, selection }) => (!isInternal || fault.clientId === request.clientId) && selection.matches(candidate),
     );
