@@ -96,7 +96,7 @@ const folderRules: ImportRules = {
   // Detectors are pure functions of their evidence.
   'broker/diagnostics/detectors': [
     'protocol',
-    'admin/health/finding.ts',
+    'common/collections/wording.ts',
     'broker/diagnostics/evidence.ts',
     'broker/diagnostics/libraries.ts',
   ],

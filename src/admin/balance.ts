@@ -1,11 +1,12 @@
 /** The logic behind `samsa cluster balance`, and the helpers it shares with node removal and replacement. */
 
+import type { Finding } from '../../protocol/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
+import { count } from '../common/collections/wording.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
 import { bytesOf } from './balancer/shares.ts';
-import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 

@@ -10,6 +10,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { count, someOf } from '../../common/collections/wording.ts';
 import { LAST_BACKUP } from '../../common/config/backup-keys.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import {
@@ -19,12 +20,11 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { Account, type AccountResult, deletedBefore, someOf } from '../copy/account.ts';
+import { Account, type AccountResult, deletedBefore } from '../copy/account.ts';
 import { incompleteQueues } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
 import { readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
-import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import { delayedMessageCount, mayReadScheduler, SCHEDULER_PERMISSIONS } from '../mirror/delayed-messages.ts';
 import { noMatch } from '../topic-patterns.ts';

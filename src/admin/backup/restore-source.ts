@@ -2,8 +2,8 @@
 
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { count } from '../../common/collections/wording.ts';
 import { deletedBefore } from '../copy/account.ts';
-import { count } from '../health/finding.ts';
 import {
   type Archive,
   type ArchivedPartition,

@@ -13,6 +13,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { count, someOf } from '../../common/collections/wording.ts';
 import {
   GROUP_METADATA_TOPIC,
   SCHEDULED_MESSAGES_TOPIC,
@@ -21,7 +22,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { Account, type AccountResult, someOf } from '../copy/account.ts';
+import { Account, type AccountResult } from '../copy/account.ts';
 import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
 import { type GroupConfigs, incompleteQueues, topicsOfLocalQueues } from '../copy/group-configs.ts';
 import {
@@ -38,7 +39,6 @@ import { lackOfRoom } from '../copy/pending-messages.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
-import { count } from '../health/finding.ts';
 import {
   adaptConfigs,
   CLUSTER_SPECIFIC_NOTE,

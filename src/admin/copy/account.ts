@@ -27,14 +27,6 @@ export interface AccountResult {
   readonly notCopied: readonly string[];
 }
 
-const MAX_NAMED = 5;
-
-/** Lists the first few names, such as `a, b, c, d, e and 3 more`. */
-export function someOf(names: Iterable<string>): string {
-  const all = [...names];
-  return all.slice(0, MAX_NAMED).join(', ') + (all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : '');
-}
-
 /** The sentence for offsets that retention or DeleteRecords removed first. `endOffset` is exclusive. */
 export function deletedBefore(
   how: 'backed up' | 'mirrored',

@@ -23,8 +23,8 @@ import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
+import { count } from '../../common/collections/wording.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
-import { count } from '../health/finding.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
 import { totalLimit } from './limits.ts';
 

@@ -4,7 +4,7 @@ import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
-import { someOf } from './account.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { areInConflict } from './schemas.ts';
 
 export interface SchemaScope {

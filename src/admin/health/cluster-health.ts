@@ -1,6 +1,6 @@
 /** Describes the nodes of a cluster and diagnoses their problems. */
 
-import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
@@ -15,7 +15,6 @@ import { hostAndPort } from '../../common/net/address.ts';
 import { mirrorFindings } from '../mirror/mirror-status.ts';
 import { tierFindings } from '../tiers.ts';
 import { quorumOrReason } from './controllers.ts';
-import type { Finding } from './finding.ts';
 import { backupFindings } from './last-backup.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
 import { machineFindings } from './machine-health.ts';

@@ -1,4 +1,6 @@
 /** Queries the controller quorum through a broker. */
+
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
@@ -8,7 +10,6 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
-import type { Finding } from './finding.ts';
 import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
 

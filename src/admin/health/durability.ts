@@ -2,9 +2,10 @@
  * Checks whether a single broker, which has no replicas elsewhere, would keep acknowledged records after a power
  * failure.
  */
+
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';
-import type { Finding } from './finding.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 

@@ -1,5 +1,5 @@
 /** Records and checks the time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
-import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
@@ -7,7 +7,6 @@ import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import { DEFAULT_MAX_BACKUP_AGE_MS, LAST_BACKUP, MAX_BACKUP_AGE } from '../../common/config/backup-keys.ts';
 import { roughly } from '../../common/config/units.ts';
 import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';
-import type { Finding } from './finding.ts';
 
 /** Stores the time of the backup in the cluster's configs. Does nothing on Apache Kafka. */
 export async function recordBackup(cluster: Cluster, timeMs: number): Promise<void> {

@@ -1,11 +1,11 @@
 /** Detects offline or nearly full log directories and suggests fixes. */
 
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { errorOf } from '../../client/errors.ts';
 import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/log-dirs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import type { Finding } from './finding.ts';
 import { CAUSES } from './root-causes.ts';
 
 /** A log directory as reported by its broker. */

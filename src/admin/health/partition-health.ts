@@ -3,10 +3,11 @@
  * suggests fixes.
  */
 
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { count } from '../../common/collections/wording.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
-import { count, type Finding } from './finding.ts';
 import { byRootCause, CAUSES, groupBy } from './root-causes.ts';
 
 export const MIN_ISR = 'min.insync.replicas';

@@ -1,5 +1,7 @@
 /** Detects controllers that are out of sync with the active controller or are not voters, and suggests fixes. */
-import { count, type Finding } from './finding.ts';
+
+import type { Finding } from '../../../protocol/broker-reports.ts';
+import { count } from '../../common/collections/wording.ts';
 import { CAUSES } from './root-causes.ts';
 
 /** A metadata log replica, identified by node and directory ID. Timestamps use the active controller's clock. */

@@ -1,8 +1,7 @@
 /** Collects the health findings that brokers report about themselves. */
-import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';
-import type { Finding } from './finding.ts';
 
 const REPORTS = ['dataSafety', 'corruption', 'certificates'] as const;
 

@@ -1,5 +1,5 @@
 /** Groups findings by their root cause. */
-import type { Finding } from './finding.ts';
+import type { Finding } from '../../../protocol/broker-reports.ts';
 
 /** The values of `Finding.cause`. Brokers that are down share one cause, since they often fail together. */
 export const CAUSES = {

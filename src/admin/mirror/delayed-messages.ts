@@ -14,6 +14,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { FETCH_VERSION } from '../../client/fetch.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { scheduledCount } from '../../client/scheduling.ts';
+import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import {
   type CopyOfTarget,
@@ -24,7 +25,6 @@ import {
   type SchedulerLog,
 } from '../copy/pending-messages.ts';
 import { fetchBatches, toLeader } from '../copy/stored-batches.ts';
-import { count } from '../health/finding.ts';
 import type { MirrorTopic } from './mirror-topics.ts';
 
 /**

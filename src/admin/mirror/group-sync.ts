@@ -13,7 +13,7 @@ import { findGroup, listGroups } from '../../client/groups/groups.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
-import { someOf } from '../copy/account.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
 import {
   clampedTo,

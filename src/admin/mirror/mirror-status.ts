@@ -4,8 +4,8 @@ import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { fromBrokers, readReport } from '../../client/reports.ts';
+import { count } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';
-import { count } from '../health/finding.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
 import { gapsOf, listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
 

@@ -14,11 +14,11 @@ import type { BrokerLink } from '../../client/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { readReport } from '../../client/reports.ts';
 import { createTopic } from '../../client/topics.ts';
+import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
-import { deletedBefore, someOf } from '../copy/account.ts';
-import { count } from '../health/finding.ts';
+import { deletedBefore } from '../copy/account.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
 /**

@@ -9,8 +9,9 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
-import { Account, type AccountResult, someOf } from '../copy/account.ts';
+import { Account, type AccountResult } from '../copy/account.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,

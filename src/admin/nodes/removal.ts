@@ -8,6 +8,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
 import type { Plan } from '../balancer/layout.ts';
 import { planRemoval } from '../balancer/plan.ts';
@@ -86,9 +87,8 @@ export async function removeNode(
 }
 
 /** Joins the first `MAX_NAMES` distinct names into a list for use in a message. */
-export function someOf(names: readonly string[]): string {
-  const all = [...new Set(names)];
-  return all.slice(0, MAX_NAMES).join(', ') + (all.length > MAX_NAMES ? ` and ${all.length - MAX_NAMES} more` : '');
+export function firstNames(names: readonly string[]): string {
+  return someOf(new Set(names), MAX_NAMES);
 }
 
 async function checkedNode(cluster: Cluster, id: number) {
@@ -164,7 +164,7 @@ async function leaveQuorum(cluster: Cluster, id: number, { onEvent }: RunOptions
 
 function checkStuck(id: number, stuck: Plan['stuck']): void {
   const [leaderless, crowded, large] = ['no leader', 'too few brokers', 'no room'].map((cause) =>
-    someOf(stuck.filter(({ why }) => why === cause).map(({ topic }) => topic)),
+    firstNames(stuck.filter(({ why }) => why === cause).map(({ topic }) => topic)),
   );
   if (leaderless !== '') {
     const advice = 'Start the brokers that have their data, or delete the topics.';

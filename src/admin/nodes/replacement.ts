@@ -2,24 +2,26 @@
  * The logic behind `samsa cluster replace`: a node that lost its disk rejoins with the same ID and an empty disk. Each
  * step starts from the cluster's current state, so it is safe to rerun.
  */
+
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';
 import { bytesOf } from '../balancer/shares.ts';
 import { sizesIn } from '../health/cluster-health.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
-import { count, type Finding } from '../health/finding.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { readLayout } from '../layout.ts';
 import { removeReassignmentThrottles, throttleReassignments } from '../reassignment-throttles.ts';
 import { addController } from './controllers.ts';
 import { membershipOf } from './membership.ts';
-import { someOf } from './removal.ts';
+import { firstNames } from './removal.ts';
 
 const POLL_MS = 1_000;
 
@@ -176,5 +178,5 @@ function isBehind({ leader, isr }: PartitionLayout, id: number): boolean {
 }
 
 function namesOf(partitions: readonly PartitionLayout[]): string {
-  return someOf(partitions.map(partitionName));
+  return firstNames(partitions.map(partitionName));
 }

@@ -2,16 +2,18 @@
  * `samsa.auto.balance`: one broker in the cluster periodically does the equivalent of `samsa cluster balance`, and
  * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
  */
+
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type Layout, type Move, REASONS } from '../../admin/balancer/layout.ts';
 import { planBalance, planRemoval } from '../../admin/balancer/plan.ts';
-import { count, type Finding } from '../../admin/health/finding.ts';
 import { planned, readLayout, sampleLayout } from '../../admin/layout.ts';
 import { removeReassignmentThrottles } from '../../admin/reassignment-throttles.ts';
 import { cancelOwnReassignments, cancelReassignments, executeReassignments } from '../../admin/reassignments.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ongoingReassignments } from '../metadata/control/reassignment-control.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';

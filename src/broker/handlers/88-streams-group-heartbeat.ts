@@ -6,6 +6,7 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../protocol/schema/88-streams-group-heartbeat.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
 import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
 import { checkedTopics } from '../coordinator/group/streams/topology.ts';
@@ -74,7 +75,6 @@ function createMissing(
   }));
   const failures = broker.clientTopics.create(topics, context, 2 * longestIntervalMs);
   if (failures.length === 0) return null;
-  const named = failures.slice(0, MAX_NAMED).map(({ name, message }) => `${name} (${message})`);
-  const more = failures.length > MAX_NAMED ? ` and ${failures.length - MAX_NAMED} more` : '';
-  return `Creation failed: ${named.join(', ')}${more}`;
+  const reasons = failures.map(({ name, message }) => `${name} (${message})`);
+  return `Creation failed: ${someOf(reasons, MAX_NAMED)}`;
 }

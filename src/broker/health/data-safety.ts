@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { count } from '../../admin/health/finding.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
 import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';

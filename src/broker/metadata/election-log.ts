@@ -4,6 +4,7 @@
  */
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { logList } from '../../common/platform/logging/log-list.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -92,7 +93,7 @@ export class ElectionLog {
 
   #summarize(what: string, entries: readonly string[]): void {
     logList(entries, (partitions) =>
-      this.#logger.info({ partitions }, `${what} ${partitions.length} partition${partitions.length === 1 ? '' : 's'}`),
+      this.#logger.info({ partitions }, `${what} ${count(partitions.length, 'partition')}`),
     );
   }
 }

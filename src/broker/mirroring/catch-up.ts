@@ -1,12 +1,12 @@
 /** Decides when a mirror has copied everything from a source that has stopped receiving records (ADR 0133). */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { count } from '../../admin/health/finding.ts';
 import { delayedMessageCount, mayReadScheduler, schedulerEndOffsets } from '../../admin/mirror/delayed-messages.ts';
 import type { SyncResult } from '../../admin/mirror/metadata-sync.ts';
 import { nextWriteExpectedByMs, RHYTHM_WINDOW_MS } from '../../admin/mirror/write-rhythm.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type Isolation, listOffsetsOnce } from '../../client/offsets.ts';
+import { count } from '../../common/collections/wording.ts';
 
 /** By default, the source must receive nothing for at least this long. */
 const MIN_IDLE_MS = 2_000;

@@ -9,9 +9,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { someOf } from '../../admin/copy/account.ts';
 import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
-import { count } from '../../admin/health/finding.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
 import {
   copyDelayedMessages,
@@ -24,6 +22,7 @@ import { gapsOf, type MirrorTopic, promoteTopics } from '../../admin/mirror/mirr
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
+import { count, someOf } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorKey, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { CatchUp, endOffsets } from './catch-up.ts';

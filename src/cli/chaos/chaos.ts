@@ -1,9 +1,9 @@
 /** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0141). */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { count } from '../../common/collections/wording.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { Output, type OutputStream } from '../commands/output.ts';
-import { counted } from '../counted.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from '../stop-signals.ts';
@@ -93,7 +93,7 @@ async function runAll(setup: Setup, progress: Output, runs: RunResult[]): Promis
 }
 
 function describeReference({ records }: Reference): string {
-  const topics = Array.from(records, ([topic, { length }]) => `${counted(length, 'record')} in ${topic}`);
+  const topics = Array.from(records, ([topic, { length }]) => `${count(length, 'record')} in ${topic}`);
   return topics.length === 0 ? 'the check passes' : `the reference has ${topics.join(', ')}`;
 }
 

@@ -1,5 +1,6 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { counted } from '../counted.ts';
+
+import { count } from '../../common/collections/wording.ts';
 import type { Entry } from './history.ts';
 import type { Setup } from './options.ts';
 import type { Trial } from './plan.ts';
@@ -61,9 +62,7 @@ function summaryOf({ problem, missing, unexpected, duplicates }: Outcome): strin
     [unexpected, 'unexpected'],
     [duplicates, 'duplicated'],
   ] as const;
-  return parts
-    .flatMap(([{ length }, what]) => (length === 0 ? [] : [`${counted(length, 'record')} ${what}`]))
-    .join(', ');
+  return parts.flatMap(([{ length }, what]) => (length === 0 ? [] : [`${count(length, 'record')} ${what}`])).join(', ');
 }
 
 function excerptOf(timeline: readonly Entry[]): string[] {

@@ -1,6 +1,7 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
+
+import { count as counted } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
-import { counted } from '../counted.ts';
 import type { RunResult } from './explain.ts';
 import { describeRecord } from './records.ts';
 

@@ -3,6 +3,7 @@
  * address and then to every advertised address, and suggests a fix for each step that fails.
  */
 
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
@@ -10,7 +11,6 @@ import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import { durabilityFindings } from '../../admin/health/durability.ts';
-import type { Finding } from '../../admin/health/finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
 import { MIN_ISR, partitionFindings } from '../../admin/health/partition-health.ts';
@@ -29,6 +29,7 @@ import type { Address, ClientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
 import { applicationFindings } from '../../client/diagnostics.ts';
+import { count } from '../../common/collections/wording.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -144,7 +145,7 @@ async function* examineCluster(
     return;
   }
   const { clusterId, brokers, controllerId } = metadata;
-  yield ok(`cluster ${clusterId}, ${brokers.length} broker${brokers.length === 1 ? '' : 's'}`);
+  yield ok(`cluster ${clusterId}, ${count(brokers.length, 'broker')}`);
   if (controllerId < 0) {
     yield {
       status: 'warning',

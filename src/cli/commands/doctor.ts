@@ -1,7 +1,7 @@
 /** `samsa doctor HOST:PORT`: diagnoses connections, the cluster and its applications, and suggests fixes. */
 
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
-import type { Finding } from '../../admin/health/finding.ts';
 import { ClientConfigError, parseAddress } from '../../client/client-config.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';

@@ -1,7 +1,6 @@
 /** `samsa group`: lists, describes and deletes groups, and resets their offsets. */
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { count } from '../../admin/health/finding.ts';
 import { applicationFindings } from '../../client/diagnostics.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
@@ -9,6 +8,7 @@ import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
+import { count } from '../../common/collections/wording.ts';
 import { byText, type Output } from './output.ts';
 import { parseOffset, type Session } from './session.ts';
 

@@ -4,11 +4,11 @@
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { count } from '../../admin/health/finding.ts';
 import { type MirrorDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { describeMirrors, type MirrorStatus } from '../../admin/mirror/mirror-status.ts';
 import * as mirrors from '../../admin/mirror/mirrors.ts';
 import { Cluster } from '../../client/cluster.ts';
+import { count } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { printNotCopied } from './account.ts';
 import { rateOf } from './cluster/balance.ts';

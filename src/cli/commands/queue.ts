@@ -1,9 +1,9 @@
 /** `samsa queue`: lists queues, and lists, retries and discards their dead letters. */
-import { count } from '../../admin/health/finding.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
+import { count } from '../../common/collections/wording.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 

@@ -4,7 +4,6 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { count } from '../../admin/health/finding.ts';
 import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
 import {
   changeTopics,
@@ -17,6 +16,7 @@ import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/er
 import { leadersBytes, sumOf } from '../../client/log-dirs.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
+import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
 import { ExitCode } from '../exit-code.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
@@ -163,7 +163,7 @@ function sizes({ numPartitions, replicationFactor }: { numPartitions: number; re
 function countText({ partitions, replicationFactor }: ReturnType<typeof sizes>): string {
   // Brokers older than 2.4 do not return the partition count.
   if (partitions < 0) return "with the cluster's default number of partitions";
-  return `${partitions} partition${partitions === 1 ? '' : 's'}, replication factor ${replicationFactor}`;
+  return `${count(partitions, 'partition')}, replication factor ${replicationFactor}`;
 }
 
 export async function alterTopics(

@@ -3,7 +3,7 @@ import { producerSnapshot } from '../../../protocol/schema/records/producer-snap
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { decodeProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
-import { counted } from '../counted.ts';
+import { count } from '../../common/collections/wording.ts';
 import { optionalLong } from './java-text.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -33,7 +33,7 @@ export function* dumpProducerSnapshot(bytes: Buffer): Generator<string, Verdict>
       ` currentTxnFirstOffset: ${optionalLong(inTransaction ? String(currentTxnFirstOffset) : undefined)}` +
       ` lastTimestamp: ${timestamp}${last}`;
   }
-  return { faults: [], content: counted(producerEntries.length, 'producer') };
+  return { faults: [], content: count(producerEntries.length, 'producer') };
 }
 
 /** Returns the reason the broker cannot use the file, or undefined if it is valid. */

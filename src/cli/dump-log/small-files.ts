@@ -15,7 +15,7 @@ import {
 } from '../../broker/log/directories/file-names.ts';
 import { META_PROPERTIES, parseMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
 import { parseQuorumState } from '../../broker/raft/quorum-state.ts';
-import { counted } from '../counted.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { Verdict } from './verdict.ts';
 
 export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string, Verdict>;
@@ -105,12 +105,12 @@ function offsetLines(entries: readonly OffsetEntry[]): Parsed {
   const lines = entries.map(
     ({ topic, partition, offset }) => `topic: ${topic} partition: ${partition} offset: ${offset}`,
   );
-  return { lines, content: counted(entries.length, 'offset') };
+  return { lines, content: count(entries.length, 'offset') };
 }
 
 function epochLines(entries: readonly EpochEntry[]): Parsed {
   const lines = entries.map(({ epoch, startOffset }) => `epoch: ${epoch} startOffset: ${startOffset}`);
-  return { lines, content: counted(entries.length, 'epoch') };
+  return { lines, content: count(entries.length, 'epoch') };
 }
 
 /** Dumps a clean shutdown marker. Before Kafka 4.0 the file was empty, so it may have no broker epoch. */

@@ -1,3 +1,4 @@
+import { count } from '../../common/collections/wording.ts';
 import { type Random, seededRandom } from '../../common/platform/random.ts';
 import type { AffectedRequest, Fault } from './fault.ts';
 import { Selection } from './selection.ts';
@@ -88,7 +89,7 @@ export class ActiveFault implements InjectedFault {
   /** Explains why the fault has not fired. */
   whyNotFired(): string {
     if (this.#matched === 0) return this.selection.whyNoMatch();
-    return `${this.#matched} ${this.#matched === 1 ? 'request' : 'requests'} matched, but none was affected.`;
+    return `${count(this.#matched, 'request')} matched, but none was affected.`;
   }
 
   /**
@@ -116,8 +117,8 @@ export class ActiveFault implements InjectedFault {
   whenFired(times = 1): Promise<void> {
     if (this.fired >= times) return Promise.resolve();
     if (this.#hasEnded) return Promise.reject(this.#endedBefore(times));
-    const count = this.#count;
-    if (times > count) return Promise.reject(new Error(`${this} cannot fire ${times} times: its count is ${count}`));
+    const limit = this.#count;
+    if (times > limit) return Promise.reject(new Error(`${this} cannot fire ${times} times: its count is ${limit}`));
     return new Promise((resolve, reject) => this.#waiting.add({ times, resolve, reject }));
   }
 
@@ -152,6 +153,6 @@ export class ActiveFault implements InjectedFault {
   }
 
   #endedBefore(times: number): Error {
-    return new Error(`${this} has ended: it fired ${this.fired} ${this.fired === 1 ? 'time' : 'times'}, not ${times}`);
+    return new Error(`${this} has ended: it fired ${count(this.fired, 'time')}, not ${times}`);
   }
 }

@@ -4,7 +4,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { generate } from 'selfsigned';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../compat-tests/support/ports.mjs';
-import type { Finding } from '../../../src/admin/health/finding.ts';
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import { diagnose } from '../../../src/cli/commands/diagnosis.ts';

@@ -1,7 +1,8 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { count } from '../../../common/collections/wording.ts';
 import { type GroupPartition, type GroupView, type PartitionView, RECENT_MS, type Read } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { count, type Detector, type Found, found, withMemberReads } from './detector.ts';
+import { type Detector, type Found, found, withMemberReads } from './detector.ts';
 
 /** A loss cannot be undone, so it is reported for longer than other events. */
 const LOSS_MS = 10 * RECENT_MS;

@@ -1,10 +1,9 @@
 /** What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. */
 import type { ApplicationFinding } from '../../../../protocol/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { someOf } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupPartition, GroupView, Incident, Read } from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
-
-export { count } from '../../../admin/health/finding.ts';
 
 export type Found = Omit<ApplicationFinding, 'sinceMs'>;
 export type Detector = (evidence: Evidence) => Found[];
@@ -67,5 +66,5 @@ export const MAX_TOPICS = 20;
 
 /** Lists a few names. */
 export function some(names: readonly string[]): string {
-  return names.length <= 3 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more`;
+  return someOf(names, 3);
 }

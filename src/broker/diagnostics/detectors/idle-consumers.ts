@@ -1,5 +1,6 @@
+import { count } from '../../../common/collections/wording.ts';
 import { nameOf } from '../libraries.ts';
-import { count, type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
+import { type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /** A group has more members than its topics have partitions. The extra members may be standbys. */
 export const idleConsumers: Detector = (evidence) =>

@@ -1,7 +1,8 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { count } from '../../../common/collections/wording.ts';
 import type { Evidence, PartitionView, Read } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
-import { count, type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
+import { type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
 
 /**
  * An open transaction hides records from `read_committed` consumers. Some producers, such as Flink, keep transactions

@@ -1,5 +1,6 @@
+import { count } from '../../../common/collections/wording.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { count, type Detector, found, incidentsOf } from './detector.ts';
+import { type Detector, found, incidentsOf } from './detector.ts';
 
 /** The broker has rejected a batch for good. A producer that ignores its delivery reports never notices. */
 export const recordRejected: Detector = (evidence) =>

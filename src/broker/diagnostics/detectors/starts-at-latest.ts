@@ -1,7 +1,8 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
+import { count } from '../../../common/collections/wording.ts';
 import type { GroupPartition } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { count, type Detector, found, ownerReads, SKEW_MS, shellWord } from './detector.ts';
+import { type Detector, found, ownerReads, SKEW_MS, shellWord } from './detector.ts';
 
 /** A new group has started at the end of a topic that had records, and has received nothing since. */
 export const startsAtLatest: Detector = ({ groups }) =>

@@ -1,6 +1,7 @@
+import { count } from '../../../common/collections/wording.ts';
 import type { Evidence, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { count, type Detector, type Found, found, isSettled, shellWord } from './detector.ts';
+import { type Detector, type Found, found, isSettled, shellWord } from './detector.ts';
 
 /** One lookup of a topic may only be a check whether it exists. */
 const MIN_LOOKUPS = 3;

@@ -1,5 +1,6 @@
 /** Prevents a node from formatting a directory that is used for something else (ADR 0068). */
 import { join, sep } from 'node:path';
+import { someOf } from '../../../common/collections/wording.ts';
 import { type FileSystem, isFileSystemError, replacedBy } from '../../../common/platform/files/file-system.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
@@ -37,9 +38,8 @@ export function refuseForeignContent(
       paths.some((other) => (other + sep).startsWith(join(path, name) + sep));
     const foreign = unexpectedEntries(fs, path).filter((name) => !isOwn(name) && !leadsToAnother(name));
     if (foreign.length === 0) continue;
-    const more = foreign.length > MAX_NAMED ? ` and ${foreign.length - MAX_NAMED} more` : '';
     throw new DirectoryError(
-      `refusing to format ${path}, which contains files that do not belong to a broker: ${foreign.sort().slice(0, MAX_NAMED).join(', ')}${more}. ` +
+      `refusing to format ${path}, which contains files that do not belong to a broker: ${someOf(foreign.sort(), MAX_NAMED)}. ` +
         `Nothing was changed. Set log.dirs and metadata.log.dir to empty or new directories, such as ${join(path, 'samsa-data')}`,
     );
   }

@@ -5,8 +5,8 @@ import { balanceCluster, type Preview, previewBalance, type RunEvent } from '../
 import { REASONS } from '../../../admin/balancer/layout.ts';
 import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
 import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
-import { count } from '../../../admin/health/finding.ts';
 import { cancelAllReassignments } from '../../../admin/reassignments.ts';
+import { count } from '../../../common/collections/wording.ts';
 import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
 import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
 import { ExitCode } from '../../exit-code.ts';

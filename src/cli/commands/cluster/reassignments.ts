@@ -1,7 +1,6 @@
 /** Implements `samsa cluster moves` and `samsa cluster throttle`. */
 import { text as readAll } from 'node:stream/consumers';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { count } from '../../../admin/health/finding.ts';
 import {
   type Assignment,
   cancelManualReassignments,
@@ -11,6 +10,7 @@ import {
 } from '../../../admin/manual-reassignments.ts';
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
+import { count } from '../../../common/collections/wording.ts';
 import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 

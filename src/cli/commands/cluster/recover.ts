@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { count } from '../../../admin/health/finding.ts';
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../../broker/config/load-broker-config.ts';
 import { lockDirectories } from '../../../broker/log/directories/directory-lock.ts';
@@ -18,6 +17,7 @@ import {
 } from '../../../broker/metadata/recovery/quorum-recovery.ts';
 import { type NodeDirectories, pathsOf } from '../../../broker/metadata/recovery/recovery-files.ts';
 import { NO_DIRECTORY } from '../../../broker/raft/replica-key.ts';
+import { count } from '../../../common/collections/wording.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../../common/net/client-socket.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
