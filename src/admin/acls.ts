@@ -1,4 +1,6 @@
 /** Lists, creates and deletes ACLs. Numeric fields use Kafka's codes. */
+
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../protocol/acls.ts';
 import { DESCRIBE_ACLS, type describeAclsRequest } from '../../protocol/schema/29-describe-acls.ts';
 import { CREATE_ACLS, type createAclsRequest } from '../../protocol/schema/30-create-acls.ts';
 import { DELETE_ACLS } from '../../protocol/schema/31-delete-acls.ts';
@@ -9,11 +11,21 @@ import { throwIfFailed } from '../client/errors.ts';
 type Filter = Decoded<typeof describeAclsRequest>;
 type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 
+const ALL_ACLS: Filter = {
+  resourceTypeFilter: ResourceType.ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: PatternType.ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: AclOperation.ANY,
+  permissionType: AclPermission.ANY,
+};
+
 /**
- * Lists the ACLs that match the filter. Like the other ACL functions, it rejects with SECURITY_DISABLED if the broker
+ * Lists the ACLs that match the filter (default: all). Like the other ACL functions, it rejects with SECURITY_DISABLED if the broker
  * has no authorizer.
  */
-export async function describeAcls(cluster: Cluster, filter: Filter) {
+export async function describeAcls(cluster: Cluster, filter = ALL_ACLS) {
   const response = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
   throwIfFailed(response, 'ACLs');
   // Spreading two objects is many times slower, and a mirror reads its source's ACLs on a broker's event loop.
@@ -42,4 +54,17 @@ export async function deleteAcls(cluster: Cluster, filters: readonly Filter[]) {
   const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls);
   for (const acl of removed) throwIfFailed(acl, 'the ACL');
   return removed;
+}
+
+/** The filter that matches exactly this ACL. */
+export function filterFor(acl: Acl): Filter {
+  return {
+    resourceTypeFilter: acl.resourceType,
+    resourceNameFilter: acl.resourceName,
+    patternTypeFilter: acl.patternType,
+    principalFilter: acl.principal,
+    hostFilter: acl.host,
+    operation: acl.operation,
+    permissionType: acl.permissionType,
+  };
 }

@@ -3,11 +3,11 @@
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
-import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
+import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
 import { nextTurn, sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';
-import { describeBrokers, sizesIn } from './health/cluster-health.ts';
+import { describeBrokers } from './health/cluster-health.ts';
 import { listReassignments } from './replicas.ts';
 
 /** The balancer leaves 10% of each disk free when it places replicas, but never reserves more than this many bytes. */

@@ -4,9 +4,8 @@ import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-l
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed, unknownTopic } from '../client/errors.ts';
-import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
+import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
-import { sizesIn } from './health/cluster-health.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';
 import { removeReassignmentThrottles } from './reassignment-throttles.ts';
@@ -131,16 +130,8 @@ interface LogDirMove extends TopicPartition {
   readonly path: string;
 }
 
-type LogDirAssignment = TopicPartition & {
-  readonly replicas: readonly number[];
-  readonly log_dirs?: readonly string[] | undefined;
-};
-
 /** The replicas that are not yet in their target directories. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
-async function planLogDirReassignments(
-  cluster: Cluster,
-  assignments: readonly LogDirAssignment[],
-): Promise<LogDirMove[]> {
+async function planLogDirReassignments(cluster: Cluster, assignments: readonly Assignment[]): Promise<LogDirMove[]> {
   const known = new Map<number, { dir: LogDir; replicas: Map<string, number> }[]>();
   const moves: LogDirMove[] = [];
   for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of assignments) {

@@ -4,6 +4,7 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
+import { collect } from './node-options.ts';
 
 // The time at which the command started. Measurements from this point include Node.js's own startup time, but not
 // anything else that ran earlier in the same process. Bun and Deno do not provide `performance.nodeTiming`.
@@ -287,10 +288,6 @@ function brokerCount(text: string): number {
 function processId(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a process ID, or 0.');
-}
-
-function collect(value: string, earlier: string[] = []): string[] {
-  return [...earlier, value];
 }
 
 /**

@@ -259,7 +259,7 @@ export class Cluster {
       retryTimeoutMs,
       kind,
       ...options
-    }: SendOptions & { readonly retryTimeoutMs?: number; readonly kind?: CoordinatorKind } = {},
+    }: SendOptions & { readonly retryTimeoutMs?: number | undefined; readonly kind?: CoordinatorKind } = {},
   ): Promise<Decoded<Res>> {
     return this.retrying(async () => {
       const response = await (await this.coordinator(key, kind)).send(api, body, options);

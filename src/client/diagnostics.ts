@@ -23,8 +23,7 @@ const TIMEOUT_MS = 4000;
  * @param brokers the IDs of the brokers to ask; by default, all live brokers
  */
 export async function applicationFindings(cluster: Cluster, brokers?: Iterable<number>): Promise<ApplicationFinding[]> {
-  const scope = brokers === undefined ? { timeoutMs: TIMEOUT_MS } : { timeoutMs: TIMEOUT_MS, brokers };
-  const responses = await fromBrokers(cluster, scope, (_, id) =>
+  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, (id) =>
     ask<ApplicationFinding[]>(cluster, id, { report: 'findings' }),
   );
   return mergeFindings(responses.flatMap(({ report }) => report ?? []));
@@ -70,7 +69,7 @@ async function askAll<Result>(cluster: Cluster, queryFor: (id: number) => Diagno
     'UNSUPPORTED_VERSION',
     'no broker reports its clients: that needs Samsa, with samsa.diagnostics set to basic or full',
   );
-  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS }, (_, id) =>
+  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS }, (id) =>
     ask<Result>(cluster, id, queryFor(id)).catch((thrown) => {
       failure = thrown;
       return null;

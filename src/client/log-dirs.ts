@@ -45,13 +45,8 @@ export async function leadersBytes(
   const sizes = new Map<string, number>();
   const { byLeader } = await groupByLeader(cluster, partitions);
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
-    for (const { topics } of await describeLogDirs(await cluster.broker(leader), led)) {
-      for (const { name: topic, partitions: logs } of topics) {
-        for (const { partitionIndex: partition, partitionSize, isFutureKey } of logs) {
-          if (!isFutureKey) sizes.set(partitionName({ topic, partition }), partitionSize);
-        }
-      }
-    }
+    const dirs = await describeLogDirs(await cluster.broker(leader), led);
+    for (const [name, bytes] of sizesIn(dirs)) sizes.set(name, bytes);
   };
   // Ignore failed requests to brokers. `requestError` rethrows any other kind of error.
   await Promise.all(
@@ -61,11 +56,22 @@ export async function leadersBytes(
 }
 
 /** Returns the sum of the values, or null if any of them is unknown. */
-export function sumOf(values: readonly (number | undefined)[]): number | null {
-  return values.includes(undefined) ? null : values.reduce((sum: number, value = 0) => sum + value, 0);
+export function sumOf(values: readonly (number | null | undefined)[]): number | null {
+  return values.every((value) => typeof value === 'number') ? values.reduce((sum, value) => sum + value, 0) : null;
 }
 
 /** Like `sumOf`, but null for an empty list, so that a group without partitions does not report a lag of 0. */
 export function totalOf(values: readonly (number | null)[]): number | null {
-  return values.length === 0 ? null : sumOf(values.map((each) => each ?? undefined));
+  return values.length === 0 ? null : sumOf(values);
+}
+
+/** Replica sizes, keyed by `topic-partition`. */
+export function sizesIn(dirs: readonly LogDir[]): Map<string, number> {
+  const sizes = new Map<string, number>();
+  for (const { name: topic, partitions } of dirs.flatMap(({ topics }) => topics)) {
+    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
+      if (!isFutureKey) sizes.set(partitionName({ topic, partition }), partitionSize);
+    }
+  }
+  return sizes;
 }

@@ -12,13 +12,13 @@ import { describeConfigs } from './configs.ts';
  */
 export async function fromBrokers<T>(
   cluster: Cluster,
-  { timeoutMs, brokers }: { readonly timeoutMs: number; readonly brokers?: Iterable<number> },
-  ask: (cluster: Cluster, id: number) => Promise<T>,
+  { timeoutMs, brokers }: { readonly timeoutMs: number; readonly brokers?: Iterable<number> | undefined },
+  ask: (id: number) => Promise<T>,
 ): Promise<{ readonly id: number; readonly report: T | null }[]> {
   const ids = [...(brokers ?? (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   const late = new AbortController();
   const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('the broker did not respond')));
-  const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(cluster, id), late.signal)));
+  const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(id), late.signal)));
   timer.cancel();
   return responses.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));
 }
@@ -34,4 +34,15 @@ export async function readReport<Name extends ReportName>(cluster: Cluster, id: 
 /** Reads a broker's configs and status reports in a single request. */
 export function describeBroker(cluster: Cluster, id: number, keys: readonly string[]) {
   return describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: String(id) }, { keys });
+}
+
+/** Like `describeBroker` for several brokers, sorted by ID. A broker that fails or times out has no configs. */
+export async function configsOfBrokers(
+  cluster: Cluster,
+  brokers: readonly number[],
+  keys: readonly string[],
+  timeoutMs: number,
+) {
+  const responses = await fromBrokers(cluster, { timeoutMs, brokers }, (id) => describeBroker(cluster, id, keys));
+  return responses.map(({ report }) => report ?? []);
 }

@@ -1,20 +1,9 @@
 /** Reads the ACLs of one cluster, and adds them to another. */
-import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { type Acl, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { createAcls, describeAcls } from '../acls.ts';
 
-const ALL_ACLS = {
-  resourceTypeFilter: ResourceType.ANY,
-  resourceNameFilter: null,
-  patternTypeFilter: PatternType.ANY,
-  principalFilter: null,
-  hostFilter: null,
-  operation: AclOperation.ANY,
-  permissionType: AclPermission.ANY,
-};
-
-const WILDCARD = '*';
 const ACLS_PER_REQUEST = 1000;
 
 /**
@@ -49,7 +38,7 @@ export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<A
 }
 
 function allAcls(cluster: Cluster): Promise<Acl[]> {
-  return cluster.retrying(() => describeAcls(cluster, ALL_ACLS));
+  return cluster.retrying(() => describeAcls(cluster));
 }
 
 export function aclKey({

@@ -8,8 +8,8 @@ import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import type { LogDir } from '../../client/log-dirs.ts';
-import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { type LogDir, sizesIn } from '../../client/log-dirs.ts';
+import { configsOfBrokers } from '../../client/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { mirrorFindings } from '../mirror/mirror-status.ts';
@@ -173,17 +173,6 @@ function shares(topics: readonly TopicMetadata[], logDirs: ReadonlyMap<number, r
   };
 }
 
-/** Replica sizes, keyed by `topic-partition`. */
-export function sizesIn(dirs: readonly LogDir[]): Map<string, number> {
-  const sizes = new Map<string, number>();
-  for (const { name: topic, partitions } of dirs.flatMap(({ topics }) => topics)) {
-    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
-      if (!isFutureKey) sizes.set(partitionName({ topic, partition }), partitionSize);
-    }
-  }
-  return sizes;
-}
-
 /**
  * The status of automatic balancing (`samsa.auto.balance`). Empty if balancing is off and no broker is excluded, or if
  * the user is not authorized to describe broker configs.
@@ -194,10 +183,7 @@ async function autoBalanceFindings(
   timeoutMs: number,
 ): Promise<Finding[]> {
   const keys = [AUTO_BALANCE, REPORT_KEYS.autoBalance, EXCLUDED_BROKERS];
-  const responses = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (_, id) =>
-    describeBroker(cluster, id, keys),
-  );
-  const configs = responses.map(({ report }) => report ?? []);
+  const configs = await configsOfBrokers(cluster, brokerIds, keys, timeoutMs);
   const valuesOf = (key: string) => configs.flat().flatMap(({ name, value }) => (name === key && value ? [value] : []));
   const findings = configs.flatMap((ofBroker) => decodeReport('autoBalance', ofBroker) ?? []);
   const on = valuesOf(AUTO_BALANCE).filter((value) => value === 'true').length;

@@ -5,7 +5,7 @@
 
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { configsOfBrokers } from '../../client/reports.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 
@@ -14,10 +14,8 @@ const FLUSH_MESSAGES = 'log.flush.interval.messages';
  * broker configs.
  */
 export async function durabilityFindings(cluster: Cluster, brokerId: number, timeoutMs: number): Promise<Finding[]> {
-  const [response] = await fromBrokers(cluster, { timeoutMs, brokers: [brokerId] }, () =>
-    describeBroker(cluster, brokerId, [FLUSH_MESSAGES]),
-  );
-  const config = response?.report?.find(({ name }) => name === FLUSH_MESSAGES);
+  const [configs] = await configsOfBrokers(cluster, [brokerId], [FLUSH_MESSAGES], timeoutMs);
+  const config = configs?.find(({ name }) => name === FLUSH_MESSAGES);
   if (config === undefined) return [];
   if (config.value === '1') {
     return [{ status: 'ok', text: `broker ${brokerId} flushes records before it acknowledges them` }];

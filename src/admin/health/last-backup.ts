@@ -3,7 +3,7 @@ import { type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
-import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { configsOfBrokers } from '../../client/reports.ts';
 import { DEFAULT_MAX_BACKUP_AGE_MS, LAST_BACKUP, MAX_BACKUP_AGE } from '../../common/config/backup-keys.ts';
 import { roughly } from '../../common/config/units.ts';
 import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';
@@ -25,12 +25,9 @@ export async function backupFindings(
   brokerIds: readonly number[],
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const [response] = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds.slice(0, 1) }, (_, id) =>
-    describeBroker(cluster, id, [LAST_BACKUP, MAX_BACKUP_AGE]),
-  );
+  const [configs] = await configsOfBrokers(cluster, brokerIds.slice(0, 1), [LAST_BACKUP, MAX_BACKUP_AGE], timeoutMs);
   // A broker's DescribeConfigs response includes a Samsa-specific config only if that config is set.
-  const numberOf = (key: string, unset = -1) =>
-    Number(response?.report?.find(({ name }) => name === key)?.value ?? unset);
+  const numberOf = (key: string, unset = -1) => Number(configs?.find(({ name }) => name === key)?.value ?? unset);
   if (numberOf(LAST_BACKUP) < 0) return [];
   const ageMs = Math.max(1000, cluster.ports.clock.now() - numberOf(LAST_BACKUP));
   const text = `the last backup is ${roughly(ageMs, 'ms')} old`;

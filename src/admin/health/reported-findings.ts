@@ -1,7 +1,7 @@
 /** Collects the health findings that brokers report about themselves. */
 import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { configsOfBrokers } from '../../client/reports.ts';
 
 const REPORTS = ['dataSafety', 'corruption', 'certificates'] as const;
 
@@ -15,8 +15,6 @@ export async function reportedFindings(
   timeoutMs: number,
 ): Promise<Finding[]> {
   const keys = REPORTS.map((name) => REPORT_KEYS[name]);
-  const responses = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (_, id) =>
-    describeBroker(cluster, id, keys),
-  );
-  return REPORTS.flatMap((name) => responses.flatMap(({ report }) => decodeReport(name, report ?? []) ?? []));
+  const responses = await configsOfBrokers(cluster, brokerIds, keys, timeoutMs);
+  return REPORTS.flatMap((name) => responses.flatMap((configs) => decodeReport(name, configs) ?? []));
 }

@@ -6,7 +6,7 @@ import { type Acl, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
-import { deleteAcls } from '../acls.ts';
+import { deleteAcls, filterFor } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import type { MirrorDefinition } from './definition.ts';
 import type { Ledger } from './ledger.ts';
@@ -117,16 +117,4 @@ export class AclSync {
       this.#scope === 'all' ? [] : previous.filter((acl) => kept.has(aclKey(acl)) && isLocal(acl.resourceName));
     return { applied: kept.size, claimed: claimed.map(({ resourceName }) => resourceName) };
   }
-}
-
-function filterFor(acl: Acl) {
-  return {
-    resourceTypeFilter: acl.resourceType,
-    resourceNameFilter: acl.resourceName,
-    patternTypeFilter: acl.patternType,
-    principalFilter: acl.principal,
-    hostFilter: acl.host,
-    operation: acl.operation,
-    permissionType: acl.permissionType,
-  };
 }

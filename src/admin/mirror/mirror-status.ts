@@ -3,6 +3,7 @@ import type { Finding, MirrorReport } from '../../../protocol/broker-reports.ts'
 import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
+import { sumOf } from '../../client/log-dirs.ts';
 import { fromBrokers, readReport } from '../../client/reports.ts';
 import { count } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';
@@ -64,9 +65,7 @@ export async function describeMirrors(
   const topics = await listMirrorTopics(cluster);
   const names = [...new Set([...fields.keys(), ...topics.map(({ mirror }) => mirror)])].sort();
   if (names.length === 0) return [];
-  const responses = await fromBrokers(cluster, { timeoutMs, ...(brokers && { brokers }) }, (_, id) =>
-    readReport(cluster, id, 'mirrors'),
-  );
+  const responses = await fromBrokers(cluster, { timeoutMs, brokers }, (id) => readReport(cluster, id, 'mirrors'));
   const reports = responses.flatMap(({ report }) => report ?? []);
   return names.map((name) =>
     statusOf(
@@ -80,7 +79,7 @@ export async function describeMirrors(
 
 /** Returns the account of a finished promotion, or undefined if the broker that has it cannot be reached. */
 export async function readPromotionAccount(cluster: Cluster, name: string, timeoutMs: number) {
-  const responses = await fromBrokers(cluster, { timeoutMs }, (_, id) => readReport(cluster, id, 'mirrors'));
+  const responses = await fromBrokers(cluster, { timeoutMs }, (id) => readReport(cluster, id, 'mirrors'));
   return responses.flatMap(({ report }) => report ?? []).find((each) => each.name === name && each.account)?.account;
 }
 
@@ -94,14 +93,15 @@ function statusOf(
   const active = topics.filter(({ error, isStopping }) => error === null && !isStopping);
   // The reports are incomplete if a partition has no leader, or if its leader has not responded.
   const isComplete =
-    isRunning && sum(reports.map(({ partitions }) => partitions)) === sum(active.map(({ partitions }) => partitions));
+    isRunning &&
+    sumOf(reports.map(({ partitions }) => partitions)) === sumOf(active.map(({ partitions }) => partitions));
   const reported = reports.flatMap((report) => report.topics);
   const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping, gaps }): MirrorTopicStatus => {
     const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
     const shares = reported.filter((each) => each.topic === topic);
     const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
     const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
-    const lag = isKnown ? sum(shares.map((each) => each.lag)) : null;
+    const lag = isKnown ? sumOf(shares.map((each) => each.lag)) : null;
     return { topic, partitions, state, lag, problem, missed: gapsOf({ name: topic, gaps }) };
   });
   const sync = reports.find((report) => report.sync !== null)?.sync;
@@ -111,17 +111,12 @@ function statusOf(
     source: reports.find((report) => report.source !== '')?.source ?? null,
     state: isRunning ? (promotion ?? 'mirroring') : 'paused',
     lag:
-      isComplete && sync !== undefined && active.length === topics.length ? sum(reports.map(({ lag }) => lag)) : null,
+      isComplete && sync !== undefined && active.length === topics.length ? sumOf(reports.map(({ lag }) => lag)) : null,
     topics: topicStatuses,
     problems: [...reports.flatMap(({ problem }) => problem ?? []), ...(sync?.problems ?? [])],
     notes: sync?.notes ?? [],
     waitingFor: sync?.waitingFor ?? null,
   };
-}
-
-/** Returns the sum of the values, or null if any of them is unknown. */
-function sum(values: readonly (number | null)[]): number | null {
-  return values.reduce((total, value) => (total === null || value === null ? null : total + value), 0);
 }
 
 /** One finding per mirror for `samsa cluster` and the console. Empty if the user may not describe configs. */

@@ -1,7 +1,7 @@
 /** Declares `samsa chaos`. Its implementation is loaded lazily. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { withoutUnit } from '../../common/config/units.ts';
-import { PORT } from '../node-options.ts';
+import { collect, PORT } from '../node-options.ts';
 import type { ChaosFlags } from './options.ts';
 
 export function addChaosCommand(program: Command): void {
@@ -46,10 +46,6 @@ export function addChaosCommand(program: Command): void {
       for (const stream of [stdout, stderr]) stream.on('error', () => {});
       process.exitCode = await chaos(command, flags, { env, stdout, stderr, signals: process });
     });
-}
-
-function collect(value: string, earlier: string[] = []): string[] {
-  return [...earlier, value];
 }
 
 function field(text: string, earlier: string[] | undefined): string[] {

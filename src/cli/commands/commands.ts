@@ -5,7 +5,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { plainValue } from '../../common/config/units.ts';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
-import { DATA_DIR, PORT } from '../node-options.ts';
+import { collect, DATA_DIR, PORT } from '../node-options.ts';
 import type * as Actions from './actions.ts';
 import type { RecoverFlags } from './cluster/recover.ts';
 import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
@@ -644,10 +644,6 @@ function withMoveOptions(command: Command): Command {
     'maximum replication rate per broker in bytes per second',
     '50MB',
   );
-}
-
-function collect(value: string, earlier: string[] = []): string[] {
-  return [...earlier, value];
 }
 
 function integer(text: string): number {

@@ -41,7 +41,6 @@ export interface ConfigEntry {
   readonly value: string | null;
   readonly source: string;
   readonly isSet: boolean;
-  readonly isDefault: boolean;
   readonly isReadOnly: boolean;
   readonly isSensitive: boolean;
   readonly documentation: string | null;
@@ -58,7 +57,6 @@ export async function configEntries(
     value: config.value,
     source: SOURCES[config.configSource] ?? String(config.configSource),
     isSet: isSetOn(resource.type, config.configSource),
-    isDefault: config.configSource === ConfigSource.DEFAULT_CONFIG,
     isReadOnly: config.readOnly,
     isSensitive: config.isSensitive,
     documentation: config.documentation,

@@ -7,11 +7,9 @@ import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
-/** The last OffsetCommit version that identifies topics by name. */
-const OFFSET_COMMIT_VERSION = 9;
 /** The last OffsetFetch version that takes a single group. */
 const OFFSET_FETCH_VERSION = 7;
-/** The last OffsetCommit version that identifies topics by name. */
+/** The last OffsetCommit and OffsetFetch version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
 
 export interface CommittedOffset extends TopicPartition {
@@ -134,6 +132,6 @@ export async function commitOffsets(
         throwIfFailed(each, `OffsetCommit for group ${groupId}`);
       }
     },
-    { maxVersion: OFFSET_COMMIT_VERSION, ...(retryTimeoutMs === undefined ? {} : { retryTimeoutMs }) },
+    { maxVersion: LAST_VERSION_WITH_NAMES, retryTimeoutMs },
   );
 }

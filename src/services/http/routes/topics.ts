@@ -10,7 +10,7 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
 import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import { describeConfigs } from '../../../client/configs.ts';
-import { errorOf, throwIfFailed } from '../../../client/errors.ts';
+import { throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { leadersBytes, sumOf } from '../../../client/log-dirs.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
@@ -100,8 +100,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       const { name } = request.params;
       context.systemTopics.refuse(name, 'deleting it');
       const [deleted] = await context.clientOf(request).deleteTopics([name]);
-      const error = errorOf(deleted!, `Deleting ${name}`);
-      if (error !== null) throw error;
+      throwIfFailed(deleted!, `Deleting ${name}`);
       reply.status(204);
     },
   );

@@ -5,23 +5,13 @@
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
+import { createAcls, deleteAcls, describeAcls, filterFor } from '../../../../admin/acls.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type NamedAcl = FromSchema<typeof aclSchema>;
-
-const ALL = {
-  resourceTypeFilter: ResourceType.ANY,
-  resourceNameFilter: null,
-  patternTypeFilter: PatternType.ANY,
-  principalFilter: null,
-  hostFilter: null,
-  operation: AclOperation.ANY,
-  permissionType: AclPermission.ANY,
-} as const;
 
 export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get(
@@ -33,7 +23,7 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request): Promise<FromSchema<typeof aclList>> => {
       try {
-        const acls = (await describeAcls(context.clientOf(request).cluster, ALL)).flatMap(named);
+        const acls = (await describeAcls(context.clientOf(request).cluster)).flatMap(named);
         const keyOf = (acl: NamedAcl): string => [acl.principal, acl.resource, acl.name, acl.operation].join('\0');
         return { acls: acls.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)), isEnforced: true };
       } catch (failure) {
@@ -69,16 +59,7 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
       response: { 204: { description: 'The ACL was removed', type: 'null' } },
     }),
     async (request, reply) => {
-      const { resourceType, resourceName, patternType, principal, host, ...rest } = coded(request.query);
-      const filter = {
-        ...rest,
-        resourceTypeFilter: resourceType,
-        resourceNameFilter: resourceName,
-        patternTypeFilter: patternType,
-        principalFilter: principal,
-        hostFilter: host,
-      };
-      const removed = await deleteAcls(context.clientOf(request).cluster, [filter]);
+      const removed = await deleteAcls(context.clientOf(request).cluster, [filterFor(coded(request.query))]);
       if (removed.length === 0)
         throw new KafkaError('RESOURCE_NOT_FOUND', 'there is no such ACL; GET /acls lists them');
       reply.status(204);

@@ -59,7 +59,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     }),
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
-      const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, async (cluster, id) =>
+      const { cluster } = context.clientOf(request);
+      const reports = await fromBrokers(cluster, TIMEOUT, async (id) =>
         id === context.config.nodeId ? history.columns() : readHistory(await readReport(cluster, id, 'history')),
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
@@ -90,9 +91,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     async (request): Promise<FromSchema<typeof throttledList>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
       const isReport = request.compileValidationSchema(throttledReport);
-      const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, (cluster, id) =>
-        readReport(cluster, id, 'throttled'),
-      );
+      const { cluster } = context.clientOf(request);
+      const reports = await fromBrokers(cluster, TIMEOUT, (id) => readReport(cluster, id, 'throttled'));
       const clientsOf = (report: unknown): FromSchema<typeof throttledClient>[] =>
         Array.isArray(report) && isReport(report) ? report : [];
       return {
