@@ -28,6 +28,11 @@ export function partitionKey({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`;
 }
 
+/** Orders partitions by topic name, and then by index. */
+export function comparePartitions(a: TopicPartition, b: TopicPartition): number {
+  return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
+}
+
 /** Groups partition indexes by topic, which is the structure that many requests use. */
 export function byTopic(partitions: Iterable<TopicPartition>): [topic: string, indexes: number[]][] {
   return groupByTopic(Array.from(partitions, ({ topic, partition }) => [topic, partition]));

@@ -1,6 +1,6 @@
 /** Collects the balancer's input from a cluster, and runs the balancer. */
 
-import { partitionName } from '../../protocol/topic-partition.ts';
+import { comparePartitions, partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
@@ -45,7 +45,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
         },
       );
     });
-    partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+    partitions.sort(comparePartitions);
     // Include brokers that were unregistered while they still had replicas.
     const ids = new Set([
       ...brokers.map(({ brokerId }) => brokerId),

@@ -1,7 +1,7 @@
 /** Validates, starts, describes and cancels operator-specified reassignments. */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
-import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import { comparePartitions, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed, unknownTopic } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
@@ -103,7 +103,7 @@ export async function describeReassignments(cluster: Cluster) {
     const copied = added.reduce((sum, id) => sum + Math.min(whole, sizeOn(id) ?? 0), 0);
     return { topic, partition, from, to, bytes: whole * added.length, copied };
   });
-  return described.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+  return described.sort(comparePartitions);
 }
 
 /**

@@ -8,6 +8,7 @@ import {
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/scheduling.ts';
+import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
 
 export type MessageBytes = string | Uint8Array;
@@ -137,11 +138,7 @@ export function headersByKey<V>(
   shown: (value: Buffer | null) => V,
 ): { [key: string]: V | V[] } {
   const byKey = new Map<string, V[]>();
-  for (const { key, value } of headers) {
-    const values = byKey.get(key);
-    if (values === undefined) byKey.set(key, [shown(value)]);
-    else values.push(shown(value));
-  }
+  for (const { key, value } of headers) getOrInsert(byKey, key, () => []).push(shown(value));
   // Use `Object.fromEntries` rather than assignment, so that even a header named `__proto__` becomes an ordinary
   // property.
   return Object.fromEntries([...byKey].map(([key, values]) => [key, values.length === 1 ? values[0]! : values]));

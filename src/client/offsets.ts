@@ -3,6 +3,7 @@ import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../protocol/constants.ts
 import { KafkaError } from '../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
@@ -130,9 +131,7 @@ export async function groupByLeader<T extends TopicPartition>(
       const why = `${partitionName(each)} has no leader at the moment`;
       leaderless.set(each, new KafkaError('LEADER_NOT_AVAILABLE', why));
     } else {
-      const led = byLeader.get(leader);
-      if (led === undefined) byLeader.set(leader, [each]);
-      else led.push(each);
+      getOrInsert(byLeader, leader, () => []).push(each);
     }
   }
   return { byLeader, leaderless };

@@ -24,6 +24,7 @@ import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
 import { alterShareOffsets } from '../client/share/share-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
+import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
@@ -268,24 +269,18 @@ export class ConnectedConsumers {
   }
 
   #membersOf(clientId: string, groupId: string): Members {
-    const key = groupKey(clientId, groupId);
-    let members = this.#groups.get(key);
-    if (members === undefined) {
-      members = {
-        clientId,
-        groupId,
-        isShareGroup: false,
-        hasOldTopicIds: false,
-        topics: new Set(),
-        processing: new Set(),
-        dueAtMs: new Map(),
-        evicted: 0,
-        joining: 0,
-        evictedAtMs: 0,
-      };
-      this.#groups.set(key, members);
-    }
-    return members;
+    return getOrInsert(this.#groups, groupKey(clientId, groupId), () => ({
+      clientId,
+      groupId,
+      isShareGroup: false,
+      hasOldTopicIds: false,
+      topics: new Set(),
+      processing: new Set(),
+      dueAtMs: new Map(),
+      evicted: 0,
+      joining: 0,
+      evictedAtMs: 0,
+    }));
   }
 
   #connectionOf(context: RequestContext): Connection {

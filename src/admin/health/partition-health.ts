@@ -6,9 +6,10 @@
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count } from '../../common/collections/wording.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
-import { byRootCause, CAUSES, groupBy } from './root-causes.ts';
+import { byRootCause, CAUSES } from './root-causes.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;

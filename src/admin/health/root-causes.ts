@@ -1,5 +1,6 @@
 /** Groups findings by their root cause. */
 import type { Finding } from '../../../protocol/broker-reports.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 
 /** The values of `Finding.cause`. Brokers that are down share one cause, since they often fail together. */
 export const CAUSES = {
@@ -19,17 +20,6 @@ export function byRootCause(findings: readonly Finding[]): Finding[] {
   const rank = ([root]: readonly Finding[]): number =>
     root?.cause === CAUSES.down ? 0 : root?.status === 'problem' ? 1 : 2;
   return groups.sort((a, b) => rank(a) - rank(b)).flat();
-}
-
-/** A substitute for `Map.groupBy`, which is not available in Node.js 20. */
-export function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(item);
-  }
-  return groups;
 }
 
 function rootFirst(group: readonly Finding[]): Finding[] {

@@ -6,6 +6,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../client/advice.ts';
 import { BrokerConnection, type ClientPorts, type ConnectionConfig } from '../../client/broker-connection.ts';
 import { type Address, ClientConfigError, type SaslCredentials, saslCredentials } from '../../client/client-config.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { listenerPrefix } from '../../common/config/listener-values.ts';
 import type { SecurityProtocol } from '../../common/config/listeners.ts';
@@ -135,11 +136,9 @@ export class NodeConnections {
 
   #credentialsFor(listener: string): SaslCredentials {
     const isOfControllers = this.#options.config.controllerListenerNames.includes(listener);
-    const login =
-      this.#saslCredentials.get(listener) ??
-      nodeCredentials(this.#options.config.settings, listener, mechanismKey(isOfControllers));
-    this.#saslCredentials.set(listener, login);
-    return login;
+    return getOrInsert(this.#saslCredentials, listener, () =>
+      nodeCredentials(this.#options.config.settings, listener, mechanismKey(isOfControllers)),
+    );
   }
 
   #warn({ host, port }: Address, listener: string, failure: unknown): void {

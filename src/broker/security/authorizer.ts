@@ -249,9 +249,7 @@ class TypeIndex {
   add(acl: Acl): void {
     const { resourceName } = acl;
     const entries = acl.patternType === PatternType.PREFIXED ? this.prefixed : this.literal;
-    const there = entries.get(resourceName);
-    if (there === undefined) entries.set(resourceName, [acl]);
-    else there.push(acl);
+    getOrInsert(entries, resourceName, () => []).push(acl);
   }
 }
 

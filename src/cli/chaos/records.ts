@@ -1,6 +1,7 @@
 /** Reads the committed output of a run, and compares it with that of another run. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Json } from '../../../protocol/json.ts';
+import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Run } from './run.ts';
 import { route } from './test-broker.ts';
 
@@ -95,13 +96,7 @@ function differenceOf(
   actual: readonly OutputRecord[],
   identify: (record: OutputRecord) => string,
 ): Difference {
-  const unmatched = new Map<string, OutputRecord[]>();
-  for (const record of expected) {
-    const identity = identify(record);
-    const copies = unmatched.get(identity) ?? [];
-    copies.push(record);
-    unmatched.set(identity, copies);
-  }
+  const unmatched = groupBy(expected, identify);
   const [unexpected, duplicates]: [OutputRecord[], OutputRecord[]] = [[], []];
   for (const record of actual) {
     const copies = unmatched.get(identify(record));
@@ -156,8 +151,7 @@ export function varyingParts(first: readonly OutputRecord[], second: readonly Ou
     const add = (path: string, value: unknown): void => {
       const isObject = typeof value === 'object' && value !== null && !Array.isArray(value) && !('base64' in value);
       if (isObject) for (const [name, inner] of Object.entries(value)) add(`${path}.${name}`, inner);
-      else if (values.has(path)) values.get(path)!.push(JSON.stringify(value));
-      else values.set(path, [JSON.stringify(value)]);
+      else getOrInsert(values, path, () => []).push(JSON.stringify(value));
     };
     for (const { key, value, headers } of records) {
       add('key', fieldsOf(key) ?? key);

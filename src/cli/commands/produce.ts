@@ -9,7 +9,8 @@ import { parseTime } from '../../client/offset-spec.ts';
 import { Producer } from '../../client/producer.ts';
 import { cancelScheduled } from '../../client/scheduling.ts';
 import { withoutUnit } from '../../common/config/units.ts';
-import { parseKeepingText, runSteps } from '../../services/http/json-skeleton.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
+import { parseKeepingText } from '../../services/http/json-skeleton.ts';
 import { isJsonValue } from '../../services/http/json-values.ts';
 import { type JsonRecord, toMessage } from '../../services/http/messages.ts';
 import { bytes as bytesSchema, headers as headersSchema } from '../../services/http/open-api/schemas.ts';
@@ -180,7 +181,7 @@ function parseJson(line: Buffer, where: string): JsonLine {
   if (!isUtf8(line)) throw new UsageError(`${where} is not UTF-8; write bytes as {"base64": …}`);
   let value: unknown;
   try {
-    value = runSteps(parseKeepingText(line.toString(), isJsonValue));
+    value = runToEnd(parseKeepingText(line.toString(), isJsonValue));
   } catch (cause) {
     throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }

@@ -4,7 +4,7 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constant
 import { KafkaError } from '../../../protocol/errors.ts';
 import { LIST_GROUPS } from '../../../protocol/schema/16-list-groups.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -184,7 +184,7 @@ export async function consumerLags(
         const lag = from === undefined || end === null ? null : end - from;
         return { topic, partition, offset, end, lag, member: owners.get(name) };
       })
-      .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+      .sort(comparePartitions);
   });
 }
 

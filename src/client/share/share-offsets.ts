@@ -6,7 +6,7 @@ import {
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -88,7 +88,7 @@ function offsetsIn({ topics }: Decoded<typeof describeShareGroupOffsetsResponse>
       lag: errorCode === 0 && lag >= 0 ? lag : null,
     })),
   );
-  return found.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+  return found.sort(comparePartitions);
 }
 
 /**

@@ -10,3 +10,10 @@ export function getOrInsert<K, V>(
   map.set(key, created);
   return created;
 }
+
+/** A substitute for `Map.groupBy`, which is not available in Node.js 20. */
+export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) getOrInsert(groups, keyOf(item), () => []).push(item);
+  return groups;
+}

@@ -7,3 +7,11 @@ export function keptCopy(bytes: Uint8Array): Buffer {
   copy.set(bytes);
   return copy;
 }
+
+/**
+ * Wraps the bytes in a `Buffer` without copying them. This is needed because a `Buffer` arrives in a worker thread as a
+ * plain `Uint8Array`.
+ */
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

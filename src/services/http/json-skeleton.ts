@@ -25,14 +25,6 @@ interface Skeleton {
   readonly kept: readonly { readonly path: JsonPath; readonly text: string }[];
 }
 
-/** Runs all steps synchronously. */
-export function runSteps<T>(steps: Steps<T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
-
 /**
  * Like `JSON.parse`, but returns the objects, arrays and numbers at the selected paths as `JsonText`. Other values
  * parse losslessly. Returns undefined as soon as a limit is exceeded. Otherwise it throws `SyntaxError` for exactly the

@@ -3,6 +3,7 @@
  * control characters would block the event loop for 0.3 s (ADR 0064).
  */
 import type { ConsumedMessage } from '../../client/messages.ts';
+import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../schema-registry/wire.ts';
 import type { ValueFormat } from './json-values.ts';
@@ -72,14 +73,6 @@ function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buff
   const [key, value] = [message.key && change(message.key), message.value && change(message.value)];
   const headers = message.headers.map((each) => ({ key: each.key, value: each.value && change(each.value) }));
   return { ...input, message: { ...message, key, value, headers } };
-}
-
-/**
- * Wraps the bytes in a `Buffer` without copying them. This is needed because a `Buffer` arrives in a worker thread as a
- * plain `Uint8Array`.
- */
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /**

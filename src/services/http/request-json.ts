@@ -6,7 +6,8 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { checkPropertyNames, PropertyNameTooLong } from '../../common/collections/untrusted-json.ts';
-import { parseKeepingText, runSteps, type Steps } from './json-skeleton.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
+import { parseKeepingText, type Steps } from './json-skeleton.ts';
 import { type IsKept, JsonText } from './json-text.ts';
 
 /** JSON shorter than this always parses quickly, so it is not checked against the limits before parsing. */
@@ -41,7 +42,7 @@ export class InvalidJsonRequest extends KafkaError {
  * exceeds a limit.
  */
 export function parseRequestJson(text: string, isKept?: IsKept): unknown {
-  return runSteps(parseSteps(text, isKept));
+  return runToEnd(parseSteps(text, isKept));
 }
 
 /** Like `parseRequestJson`, but parses long input in time slices and yields to the event loop before returning. */

@@ -3,6 +3,7 @@
  * The size of every output is limited, because it is copied on the main thread.
  */
 import { createHash } from 'node:crypto';
+import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Task } from '../../common/platform/workers/sandbox.ts';
 import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
@@ -209,8 +210,4 @@ function digest(text: string): string {
 
 function cut(text: string): string {
   return text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text;
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

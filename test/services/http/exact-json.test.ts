@@ -3,7 +3,8 @@ import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseTime } from '../../../src/client/offset-spec.ts';
-import { parseKeepingText, runSteps } from '../../../src/services/http/json-skeleton.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { parseKeepingText } from '../../../src/services/http/json-skeleton.ts';
 import { stringify } from '../../../src/services/http/json-text.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { avro, sharedRegistry } from '../schema-registry/support.ts';
@@ -151,7 +152,7 @@ test('parseKeepingText finds the source text of each JSON value, using the last 
   const property = fc.property(values, values, fc.nat(2), (earlier, value, indent) => {
     const [first, last] = [earlier, value].map((each) => JSON.stringify(each, null, indent));
     const json = `{"a": ${first}, "a": {"v": ${first}, "\\u0076": ${last}}, "b": [${first}]}`;
-    const kept = runSteps(parseKeepingText(json, (path) => path.join() === 'a,v'));
+    const kept = runToEnd(parseKeepingText(json, (path) => path.join() === 'a,v'));
     expect(stringify(kept)).toBe(JSON.stringify({ a: { v: value }, b: [earlier] }));
   });
   fc.assert(property, { numRuns: 300, seed: 57 });

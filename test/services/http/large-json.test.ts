@@ -6,7 +6,8 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
-import { parseKeepingText, runSteps } from '../../../src/services/http/json-skeleton.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { parseKeepingText } from '../../../src/services/http/json-skeleton.ts';
 import { JsonText, stringify } from '../../../src/services/http/json-text.ts';
 import { isJsonValue } from '../../../src/services/http/json-values.ts';
 import { parseInSlices, parseRequestJson } from '../../../src/services/http/request-json.ts';
@@ -35,8 +36,8 @@ test('parseKeepingText accepts the same texts as JSON.parse', () => {
     }
     const isJson = succeeds(() => JSON.parse(text));
     for (const isKept of [true, false])
-      expect(succeeds(() => runSteps(parseKeepingText(text, () => isKept)))).toBe(isJson);
-    if (isJson) expect(JSON.parse(stringify(runSteps(parseKeepingText(text, () => true))))).toEqual(JSON.parse(text));
+      expect(succeeds(() => runToEnd(parseKeepingText(text, () => isKept)))).toBe(isJson);
+    if (isJson) expect(JSON.parse(stringify(runToEnd(parseKeepingText(text, () => true))))).toEqual(JSON.parse(text));
   });
   fc.assert(property, { numRuns: 5000, seed: 58 });
 });
@@ -58,13 +59,13 @@ test.each([
 ])('parseKeepingText rejects %j', (text) => {
   // Inside a kept value, `JSON.parse` never sees the text.
   for (const json of [text, `{"kept":${text}}`])
-    expect(() => runSteps(parseKeepingText(json, () => true))).toThrow(SyntaxError);
+    expect(() => runToEnd(parseKeepingText(json, () => true))).toThrow(SyntaxError);
 });
 
 test('values that are kept as raw text do not count towards the JSON parsing limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
-    runSteps(parseKeepingText(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }));
+    runToEnd(parseKeepingText(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }));
   expect(within(8, 3)).toEqual({ a: [{ v: new JsonText('[1,{"b":2}]') }, { v: new JsonText('{}') }], v: [3] });
   expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });

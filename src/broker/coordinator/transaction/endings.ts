@@ -5,6 +5,7 @@
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MarkerErrors, TransactionMarker } from './requests.ts';
@@ -199,10 +200,7 @@ export class TransactionEndings {
     const byLeader = new Map<number, TopicPartition[]>();
     for (const partition of ending.waiting) {
       const leader = markers.leaderOf(partition);
-      if (leader === undefined) continue;
-      const led = byLeader.get(leader);
-      if (led === undefined) byLeader.set(leader, [partition]);
-      else led.push(partition);
+      if (leader !== undefined) getOrInsert(byLeader, leader, () => []).push(partition);
     }
     const remaining = await Promise.all(
       Array.from(byLeader, ([leader, partitions]) => this.#writeTo(leader, ending, coordinatorEpoch, partitions)),

@@ -3,6 +3,8 @@
  * unassigned partitions to the least loaded subscribers, and then rebalances topic by topic until the balance cannot be
  * improved. Kafka's `UniformHeterogeneousAssignmentBuilder`.
  */
+
+import { groupBy } from '../../../../common/collections/get-or-insert.ts';
 import type { GroupAssignment, GroupSpec } from './assignor.ts';
 
 /** The maximum number of balancing passes over each topic. */
@@ -109,12 +111,7 @@ function balance({ owners, subscribers }: Topic, loads: Int32Array): boolean {
     maxLoad = Math.max(maxLoad, loads[member]!);
   }
   if (maxLoad - minLoad <= 1) return false;
-  const partitionsOf = new Map<number, number[]>();
-  for (const [partition, owner] of owners.entries()) {
-    const partitions = partitionsOf.get(owner);
-    if (partitions === undefined) partitionsOf.set(owner, [partition]);
-    else partitions.push(partition);
-  }
+  const partitionsOf = groupBy(owners.keys(), (partition) => owners[partition]!);
   const order = new SubscriberLoads(subscribers, loads);
   let hasMoved = false;
   for (;;) {

@@ -2,6 +2,8 @@
  * Spreads partitions evenly across members while preserving as much of the previous assignment as possible. Kafka's
  * `UniformAssignor`, the default for consumer groups.
  */
+
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import type { Assignor, GroupAssignment, GroupSpec } from './assignor.ts';
 import { assignHeterogeneous } from './uniform-heterogeneous.ts';
 
@@ -50,11 +52,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
   let next = 0;
   for (const { target, quota } of unfilled) {
     yield;
-    for (const [id, partition] of free.slice(next, next + quota)) {
-      const partitions = target.get(id);
-      if (partitions === undefined) target.set(id, [partition]);
-      else partitions.push(partition);
-    }
+    for (const [id, partition] of free.slice(next, next + quota)) getOrInsert(target, id, () => []).push(partition);
     for (const partitions of target.values()) partitions.sort((a, b) => a - b);
     next += quota;
   }

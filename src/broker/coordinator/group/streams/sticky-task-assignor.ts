@@ -3,6 +3,8 @@
  * their state, or to the least loaded members. Equivalent to Kafka's `StickyTaskAssignor`, which ignores racks and
  * client tags as of Kafka 4.4.0.
  */
+
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { Heap } from '../../../../common/collections/heap.ts';
 import type { StreamsGroupSpec, TaskAssignor, Tasks } from './task-assignor.ts';
 
@@ -171,8 +173,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   const members = new Map<string, Member>();
   for (const [id, { processId, activeTasks, standbyTasks, taskOffsets }] of specs) {
     yield;
-    const process = processes.get(processId) ?? new Process();
-    processes.set(processId, process);
+    const process = getOrInsert(processes, processId, () => new Process());
     const member = process.addMember();
     members.set(id, member);
     for (const [subtopologyId, partitions] of activeTasks) {
@@ -218,9 +219,7 @@ function leastLoadedCopy(task: Task): Member | undefined {
 function bySubtopology(tasks: readonly Task[]): Tasks {
   const partitions = new Map<string, number[]>();
   for (const { subtopologyId, partition } of [...tasks].sort(byId)) {
-    const found = partitions.get(subtopologyId);
-    if (found === undefined) partitions.set(subtopologyId, [partition]);
-    else found.push(partition);
+    getOrInsert(partitions, subtopologyId, () => []).push(partition);
   }
   return partitions;
 }
