@@ -68,12 +68,8 @@ export async function createTopic(
 }
 
 /** Returns a result for each topic, including any error. */
-export async function deleteTopics(
-  send: Send,
-  names: readonly string[],
-  { timeoutMs = DEFAULT_TIMEOUT_MS }: Pick<CreateTopicsOptions, 'timeoutMs'> = {},
-): Promise<DeletedTopic[]> {
-  const body = { timeoutMs, topics: names.map((name) => ({ name })) };
+export async function deleteTopics(send: Send, names: readonly string[]): Promise<DeletedTopic[]> {
+  const body = { timeoutMs: DEFAULT_TIMEOUT_MS, topics: names.map((name) => ({ name })) };
   return (await send(DELETE_TOPICS, DELETE_TOPICS_VERSION, body)).responses;
 }
 

@@ -2,6 +2,8 @@
  * Balances disk usage and traffic by swapping replicas or leaderships between two brokers. A swap leaves each broker's
  * replica and leader counts unchanged.
  */
+
+import { comparePartitions } from '../../../protocol/topic-partition.ts';
 import { prefer } from './leaders.ts';
 import { type Load, type Placed, type Placement, unevenPairs } from './placement.ts';
 
@@ -118,9 +120,9 @@ function bestForTraffic(
   const miss = ({ before }: Placed): number => Math.abs(before.traffic - gap / 2);
   // Break ties by partition name, so that the order is deterministic and planning again on the resulting layout tries
   // the same partitions.
-  const byName = ({ before: a }: Placed, { before: b }: Placed): number =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
-  const busy = givens.filter(({ before }) => before.traffic > 0).sort((a, b) => miss(a) - miss(b) || byName(a, b));
+  const busy = givens
+    .filter(({ before }) => before.traffic > 0)
+    .sort((a, b) => miss(a) - miss(b) || comparePartitions(a.before, b.before));
   let best: (Swap & { gain: number }) | undefined;
   for (const given of busy.slice(0, TRIED_PARTITIONS)) {
     for (const returned of returns) {

@@ -117,10 +117,6 @@ export class ConfigView {
     };
   }
 
-  defaultLogConfig(): LogConfig {
-    return logConfigFor(this.current(), new Map());
-  }
-
   /**
    * Returns a topic's log configuration. Topics with identical configs share one object to save memory, since a broker
    * can have thousands of logs.

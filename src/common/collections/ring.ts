@@ -1,6 +1,6 @@
 const DEFAULT_CAPACITY = 8;
 
-/** A queue backed by a growable circular buffer, with constant-time access to both ends and by index. */
+/** A queue backed by a growable circular buffer, with constant-time access by index. */
 export class Ring<T> {
   #slots: (T | undefined)[];
   #head = 0;
@@ -28,16 +28,6 @@ export class Ring<T> {
     this.#slots[this.#head] = undefined;
     this.#head = (this.#head + 1) & (this.#slots.length - 1);
     this.#length--;
-    return item;
-  }
-
-  /** Removes and returns the newest item. */
-  pop(): T | undefined {
-    if (this.#length === 0) return undefined;
-    this.#length--;
-    const at = (this.#head + this.#length) & (this.#slots.length - 1);
-    const item = this.#slots[at];
-    this.#slots[at] = undefined;
     return item;
   }
 

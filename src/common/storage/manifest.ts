@@ -63,15 +63,6 @@ export function keyOf(segment: SegmentName, suffix: (typeof SUFFIXES)[number]): 
 }
 
 /**
- * Returns the segment that an object in the partition's folder belongs to, or undefined if the object is not part of a
- * segment.
- */
-export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, key: string): SegmentName | undefined {
-  const [, offset, id] = /\/(\d{20})-([\w-]{22})\.(?:log|indexes|rsm-manifest)$/.exec(key) ?? [];
-  return id === undefined ? undefined : { topic, topicId, partition, id, startOffset: Number(offset) };
-}
-
-/**
  * Formats the manifest of an uncompressed, unencrypted segment. The manifest includes a copy of the segment's metadata,
  * in case the metadata topic is lost.
  */

@@ -47,7 +47,7 @@ describe('a broker', () => {
         const logger = { ...silentLogger, error: (about: unknown) => void ignored.push(about) };
         const view = brokerWith(new Map([[name, value]]), logger);
         const use = () => [
-          view.defaultLogConfig(),
+          view.logConfig('orders'),
           view.cleanerConfig(),
           view.describe(ConfigResourceType.BROKER, '1'),
         ];
@@ -66,7 +66,7 @@ describe('a broker', () => {
       ['log.flush.interval.ms', '-1'],
       ['log.segment.bytes', '2000000'],
     ]);
-    expect(brokerWith(configs, logger).defaultLogConfig()).toMatchObject({ retentionMs: -1, segmentBytes: 2_000_000 });
+    expect(brokerWith(configs, logger).logConfig('orders')).toMatchObject({ retentionMs: -1, segmentBytes: 2_000_000 });
     expect(ignored).toEqual([
       'the value of log.flush.interval.ms in the metadata is invalid for this broker and was ignored',
     ]);

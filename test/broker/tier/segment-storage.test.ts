@@ -9,7 +9,7 @@ import { bytesSource } from '../../../src/common/storage/store.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
-import { golden, INDEXES, logOf, PARTITION, SEGMENT } from './golden.ts';
+import { golden, INDEXES, logOf, SEGMENT } from './golden.ts';
 
 const CACHE = '/data/remote-log-cache';
 
@@ -161,13 +161,13 @@ describe('remote segment reads', () => {
   });
 });
 
-test('a segment with missing objects can still be listed and deleted', async () => {
+test('a segment with missing objects can still be deleted', async () => {
   const { storage, run, upload, bucket } = await setUp();
   const kept = await upload(1, 500);
   bucket.faults.capacityBytes = [...bucket.objects.values()].reduce((sum, { length }) => sum + length, 500);
   await expect(upload(2, 500)).rejects.toMatchObject({ kind: 'full' });
-  const found = await run(storage.list(PARTITION));
-  expect(found.map(({ startOffset }) => startOffset)).toEqual([1, 2]);
-  await run(storage.delete(found[1]!));
+  const partial = { ...kept.segment, id: '2'.padStart(22, 'A'), startOffset: 2 };
+  expect([...bucket.objects.keys()].some((key) => key.includes(partial.id))).toBe(true);
+  await run(storage.delete(partial));
   expect([...bucket.objects.keys()].map((key) => key.includes(kept.segment.id))).toEqual([true, true, true]);
 });

@@ -5,10 +5,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
-import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import {
-  folderOf,
   formatManifest,
   INDEX_TYPES,
   type IndexType,
@@ -18,7 +16,6 @@ import {
   type SegmentIndexes,
   type SegmentName,
   SUFFIXES,
-  segmentOfKey,
 } from '../../../common/storage/manifest.ts';
 import {
   type ByteRange,
@@ -196,16 +193,6 @@ export class SegmentStorage {
   /** Deletes the segment's objects, if they exist, starting with the manifest. */
   async delete(segment: SegmentName, signal?: AbortSignal): Promise<void> {
     for (const suffix of [...SUFFIXES].reverse()) await this.#store.delete(keyOf(segment, suffix), signal);
-  }
-
-  /** Lists the partition's segments that have at least one object in remote storage, sorted by start offset. */
-  async list(partition: TopicIdPartition, signal?: AbortSignal): Promise<SegmentName[]> {
-    const found = new Map<string, SegmentName>();
-    for await (const { key } of this.#store.list(folderOf(partition), signal)) {
-      const segment = segmentOfKey(partition, key);
-      if (segment !== undefined) found.set(segment.id, segment);
-    }
-    return [...found.values()].sort((a, b) => a.startOffset - b.startOffset);
   }
 
   async close(): Promise<void> {
