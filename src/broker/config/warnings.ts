@@ -5,6 +5,7 @@ import { ConfigError } from '../../common/config/config-error.ts';
 import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
 import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
 import { AUTHORIZER_KEYS } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
 
@@ -113,7 +114,7 @@ export function requireKnownKey(file: string, keys: readonly string[]): void {
 }
 
 /** Warnings about dynamic updates that have no effect. */
-export function warningsAboutAltered(keys: readonly string[]): string[] {
+function warningsAboutAltered(keys: readonly string[]): string[] {
   const idle = keys.filter(
     (key) => !implemented.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key) && !isMirrorKey(key),
   );
@@ -193,4 +194,17 @@ function noSuchKey(key: string): string {
 function insteadOf(key: string): string {
   const replaced = /^(advertised\.)?(?:host\.name|port)$/.exec(key);
   return replaced === null ? '' : ` Use ${replaced[1] ?? ''}listeners=PLAINTEXT://host:port.`;
+}
+
+/**
+ * Returns a function that takes the keys of all dynamically set configs and logs a warning, once per key, for those
+ * that have no effect.
+ */
+export function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
+  const warned = new Set<string>();
+  return (altered) => {
+    const warnings = warningsAboutAltered([...altered].filter((key) => !warned.has(key)));
+    for (const key of altered) warned.add(key);
+    for (const warning of warnings) logger.warn({}, warning);
+  };
 }

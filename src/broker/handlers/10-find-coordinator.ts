@@ -12,6 +12,7 @@ import { checkTransactionalIdAccess, mayActAsNode, mayDoToGroup } from './access
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+import { liveBrokers } from './shared/live-brokers.ts';
 
 const FIRST_BATCHED_VERSION = 4;
 const FIRST_SHARE_VERSION = 6;
@@ -58,7 +59,7 @@ async function find(keyType: number, key: string, context: RequestContext, broke
     const { topic, coordinator } = found;
     await broker.topics.ensureInternal(topic.name);
     const partition = broker.image().topicsByName.get(topic.name)?.partitions.get(coordinator.partitionFor(canonical));
-    const node = broker.liveBrokers(listenerName).find(({ nodeId }) => nodeId === partition?.leader);
+    const node = liveBrokers(broker.image(), listenerName).find(({ nodeId }) => nodeId === partition?.leader);
     if (node === undefined) {
       throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `the ${topic.name} partition for this key has no leader`);
     }

@@ -12,6 +12,7 @@ import { clusterOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+import { liveBrokers } from './shared/live-brokers.ts';
 
 const FIRST_VERSION_WITH_TYPES = 1;
 
@@ -57,9 +58,12 @@ function checkEndpointType(
 }
 
 function brokers({ listenerName }: RequestContext, broker: BrokerContext, includeFenced: boolean) {
-  const live = broker
-    .liveBrokers(listenerName)
-    .map(({ nodeId, host, port, rack }) => ({ brokerId: nodeId, host, port, rack }));
+  const live = liveBrokers(broker.image(), listenerName).map(({ nodeId, host, port, rack }) => ({
+    brokerId: nodeId,
+    host,
+    port,
+    rack,
+  }));
   const fenced = [...broker.image().brokers.values()]
     .filter((registration) => includeFenced && registration.fenced)
     .map(({ id, rack, endpoints }) => {

@@ -6,6 +6,7 @@ import { configResource } from '../metadata/image/image.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+import { liveBrokers } from './shared/live-brokers.ts';
 
 const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 
@@ -37,7 +38,7 @@ function names(wanted: number, { listenerName }: RequestContext, broker: BrokerC
       return [...broker.image().topicsByName.keys()];
     case ConfigResourceType.BROKER:
     case ConfigResourceType.BROKER_LOGGER:
-      return broker.liveBrokers(listenerName).map(({ nodeId }) => String(nodeId));
+      return liveBrokers(broker.image(), listenerName).map(({ nodeId }) => String(nodeId));
     default:
       return [...broker.image().configsByResource.keys()]
         .map(configResource)

@@ -37,14 +37,6 @@ import type { SharePartitions } from '../share/share-partitions.ts';
 import type { RequestContext } from './request-context.ts';
 import type { clientDescription } from './shared/client-description.ts';
 
-/** A broker and its advertised address on one listener. */
-export interface LiveBroker {
-  readonly nodeId: number;
-  readonly host: string;
-  readonly port: number;
-  readonly rack: string | null;
-}
-
 export interface ServedApi {
   readonly apiKey: number;
   readonly minVersion: number;
@@ -173,8 +165,6 @@ export interface ControllerContext {
   supportedFeatures(apiVersion: number): SupportedFeature[];
   /** The latest committed metadata. */
   image(): MetadataImage;
-  /** All unfenced brokers, with their address on the given listener. */
-  liveBrokers(listenerName: string): LiveBroker[];
   /** Whether a host name or address can be resolved. */
   isKnownHost(host: string): Promise<boolean>;
   /**

@@ -12,17 +12,10 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
-import type {
-  BrokerContext,
-  ControllerContext,
-  LiveBroker,
-  SharePositions,
-  SupportedFeature,
-  TopicCreation,
-} from '../handlers/context.ts';
+import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
+import { featuresFor } from '../handlers/shared/supported-features.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { supportedFeatures } from '../metadata/features.ts';
-import { emptyImage, type MetadataImage } from '../metadata/image/image.ts';
+import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { ClientMetrics } from '../metrics/client-metrics.ts';
 import { ClientTopics } from '../peers/client-topics.ts';
@@ -85,23 +78,11 @@ export function controllerContext(
         () => false,
       ),
     supportedFeatures: featuresFor,
-    liveBrokers: (listenerName) => liveBrokers(image(), listenerName),
     configRules: view.controllerConfig,
     describeConfigs: (resourceType, resourceName) => view.describe(resourceType, resourceName),
     describeReports: (keys) => view.reports(keys),
     describeNewTopic: (name, wanted) => view.describeNewTopic(name, wanted),
   };
-}
-
-/** Before ApiVersions v4, clients cannot decode features whose minimum level is 0 (KAFKA-17492). */
-function featuresFor(apiVersion: number): SupportedFeature[] {
-  return supportedFeatures
-    .filter(({ minSupportedVersion }) => apiVersion >= 4 || minSupportedVersion > 0)
-    .map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-      name,
-      minVersion: minSupportedVersion,
-      maxVersion: maxSupportedVersion,
-    }));
 }
 
 type NewControllerContext = Pick<
@@ -173,24 +154,13 @@ export interface BrokerParts extends NodeParts {
 
 /** The broker components used by the handlers of its listeners. */
 export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatching): BrokerContext {
-  const image = () => parts.metadata.image();
   return {
     ...controllerContext(parts, apis),
     ...parts,
     listenerType: 'broker',
     expandedBatches: new FairPool(EXPANDED_BATCHES_BYTES),
-    image,
-    liveBrokers: (listenerName) => liveBrokers(image(), listenerName),
+    image: () => parts.metadata.image(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
     forward: (api, request, context) => channel.forward(api, request, context),
   };
-}
-
-function liveBrokers({ brokers }: MetadataImage, listenerName: string): LiveBroker[] {
-  const live: LiveBroker[] = [];
-  for (const { id, rack, fenced, endpoints } of brokers.values()) {
-    const endpoint = endpoints.find(({ name }) => name === listenerName);
-    if (!fenced && endpoint !== undefined) live.push({ nodeId: id, host: endpoint.host, port: endpoint.port, rack });
-  }
-  return live;
 }

@@ -8,13 +8,12 @@ import type { ClientPorts } from '../../client/broker-connection.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
 import { watchAutoBalance } from '../balancing/watch.ts';
 import { ConfigFollowers } from '../config/config-followers.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
-import { warningsAboutAltered } from '../config/warnings.ts';
+import { idleWarnings } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
 import type { TestDiagnostics } from '../diagnostics/diagnostics.ts';
 import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
@@ -301,17 +300,4 @@ async function handOverLeadership({ config, metadata, life }: Parts, fetchers: {
   metadata.quorum.leave();
   const others = [...metadata.image().brokers.values()].filter(({ id }) => id !== config.nodeId);
   if (others.some(({ fenced }) => !fenced)) await life.shutDown();
-}
-
-/**
- * Returns a function that takes the keys of all dynamically set configs and logs a warning, once per key, for those
- * that have no effect.
- */
-function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
-  const warned = new Set<string>();
-  return (altered) => {
-    const warnings = warningsAboutAltered([...altered].filter((key) => !warned.has(key)));
-    for (const key of altered) warned.add(key);
-    for (const warning of warnings) logger.warn({}, warning);
-  };
 }

@@ -6,11 +6,10 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 
 const orders = { name: 'orders', id: 'b3JkZXJzAAAAAAAAAAAAAA', partitions: new Map() };
-const image = { clusterId: 'cluster', topicsByName: new Map([['orders', orders]]) };
+const image = { clusterId: 'cluster', brokers: new Map(), topicsByName: new Map([['orders', orders]]) };
 const broker = {
   ...{ authorizer: null, config: { nodeId: 1 }, scheduler: new Scheduler(new SystemClock()) },
   image: () => image,
-  liveBrokers: () => [],
 } as unknown as BrokerContext;
 const request = {
   ...{ topics: null, allowAutoTopicCreation: false },

@@ -2,6 +2,7 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
+import { type LiveBroker, liveBrokers } from './live-brokers.ts';
 
 interface CurrentLeader {
   readonly leaderId?: number | undefined;
@@ -30,7 +31,7 @@ export function nodeEndpointsOf(
   responses: readonly { readonly currentLeader?: CurrentLeader | undefined }[],
   { listenerName }: RequestContext,
   broker: BrokerContext,
-): { nodeId: number; host: string; port: number; rack: string | null }[] {
+): LiveBroker[] {
   const ids = new Set(responses.map(({ currentLeader }) => currentLeader?.leaderId ?? -1));
-  return broker.liveBrokers(listenerName).filter(({ nodeId }) => ids.has(nodeId));
+  return liveBrokers(broker.image(), listenerName).filter(({ nodeId }) => ids.has(nodeId));
 }
