@@ -1,6 +1,6 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
 
-import { count as counted } from '../../common/collections/wording.ts';
+import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
 import type { RunResult } from './explain.ts';
 import { describeRecord } from './records.ts';
@@ -37,9 +37,8 @@ export function failureLines(run: RunResult): string[] {
 }
 
 export function conclusion(runs: readonly RunResult[]): string[] {
-  const count = (status: RunResult['status']): number => runs.filter((run) => run.status === status).length;
-  const [failed, skipped] = [count('failed'), count('skipped')];
-  const made = counted(runs.length - skipped, 'run');
+  const [failed, skipped] = [countOf(runs, 'failed'), countOf(runs, 'skipped')];
+  const made = count(runs.length - skipped, 'run');
   const result = failed > 0 ? `${failed} of ${made} failed` : `${made} passed`;
   const duplicating = runs.filter(({ status, duplicates }) => status === 'passed' && duplicates.length > 0).length;
   return [
@@ -61,10 +60,13 @@ export function junitXml({ runs, error }: Report, name: string): string {
   if (error !== null) {
     cases.push(testCase('setup', 0, `<error message="${xml(error.message)}">${xml(error.log.join('\n'))}</error>`));
   }
-  const count = (status: RunResult['status']): number => runs.filter((run) => run.status === status).length;
-  const totals = `tests="${cases.length}" failures="${count('failed')}" errors="${error === null ? 0 : 1}" skipped="${count('skipped')}"`;
+  const totals = `tests="${cases.length}" failures="${countOf(runs, 'failed')}" errors="${error === null ? 0 : 1}" skipped="${countOf(runs, 'skipped')}"`;
   const suite = [`<testsuite name="${xml(name)}" ${totals}>`, ...cases, '</testsuite>'];
   return ['<?xml version="1.0" encoding="UTF-8"?>', '<testsuites>', ...suite, '</testsuites>', ''].join('\n');
+}
+
+function countOf(runs: readonly RunResult[], status: RunResult['status']): number {
+  return runs.filter((run) => run.status === status).length;
 }
 
 function testCase(name: string, durationMs: number, content: string): string {

@@ -8,7 +8,7 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { writeInt64 } from '../../../protocol/wire/integers.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { batchFault } from '../../broker/log/appends/batch-fault.ts';
-import { count as counted } from '../../common/collections/wording.ts';
+import { count } from '../../common/collections/wording.ts';
 import { batchLine } from './batch-line.ts';
 import { type FoundBatch, type WalkEnd, walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';
@@ -154,7 +154,7 @@ class LogDump {
     const seen = isWhole ? '' : ', as far as it was read';
     return {
       faults: this.#faults.list(),
-      content: `${counted(this.#records, 'record')} in ${counted(this.#batches, 'batch', 'batches')}, ${range}${seen}`,
+      content: `${count(this.#records, 'record')} in ${count(this.#batches, 'batch', 'batches')}, ${range}${seen}`,
       remedy: this.#remedy(),
     };
   }

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
 import { TimeIndex } from '../../broker/log/segments/time-index.ts';
-import { count as counted } from '../../common/collections/wording.ts';
+import { count } from '../../common/collections/wording.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';
@@ -39,8 +39,8 @@ export function entriesBeforeZeros(bytes: Buffer, entryBytes: number): number {
   return Math.ceil(end / entryBytes);
 }
 
-export function entriesText(used: number, count: number): string {
-  return `${counted(used, 'entry', 'entries')}${used < count ? ', followed by preallocated zeros' : ''}`;
+export function entriesText(used: number, capacity: number): string {
+  return `${count(used, 'entry', 'entries')}${used < capacity ? ', followed by preallocated zeros' : ''}`;
 }
 
 /**
@@ -160,8 +160,8 @@ export function* dumpTimeIndex(
       break;
     }
     if (log !== undefined) {
-      const count = offsets.countUpTo(offset);
-      const found = batchAt(log, count === 0 ? 0 : offsets.at(count - 1).position, offset);
+      const entries = offsets.countUpTo(offset);
+      const found = batchAt(log, entries === 0 ? 0 : offsets.at(entries - 1).position, offset);
       if (found === undefined || found.lastOffset !== offset) {
         const logOffset = found === undefined ? '-1' : lastOffsetText(found);
         report.notFound(path, String(offset), logOffset);

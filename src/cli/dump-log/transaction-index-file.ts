@@ -1,6 +1,6 @@
 /** Dumps a `.txnindex` file: the aborted transactions of a segment. */
 import { TransactionIndex } from '../../broker/log/segments/transaction-index.ts';
-import { count as counted } from '../../common/collections/wording.ts';
+import { count } from '../../common/collections/wording.ts';
 import { int64Text } from './java-text.ts';
 import { Faults, type Verdict } from './verdict.ts';
 
@@ -28,7 +28,7 @@ export function* dumpTransactionIndex(bytes: Buffer, baseOffset: number): Genera
   if (rest > 0) faults.add(`the entry has ${rest} bytes, expected ${ENTRY_BYTES}`, bytes.length - rest);
   return {
     faults: faults.list(),
-    content: counted(index.count, 'aborted transaction'),
+    content: count(index.count, 'aborted transaction'),
     remedy:
       'The index is rebuilt if crash recovery covers this part of the log. Otherwise consumers with read_committed may get wrong records.',
   };
