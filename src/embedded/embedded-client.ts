@@ -412,7 +412,8 @@ export abstract class EmbeddedClient {
     const stopWatching = this.onChange(() => changed.raise());
     const late = new Signal();
     const timers = [this.wallClock.after(timeout, late.raise)];
-    let failure: unknown = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
+    const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
+    let failure: unknown = Object.assign(unfinished, { code: 'NOT_CHECKED' });
     const isOver = late.raised.then(() => {
       throw failure;
     });

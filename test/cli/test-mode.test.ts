@@ -121,6 +121,16 @@ describe('test mode with a single broker', () => {
     expect((await samsa.call('GET /topics/orders')).body.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
+  test('marks a wait that timed out before its first check had finished', async () => {
+    const barrier = { api: 'Metadata', clientId: 'samsa-embedded', barrier: true, optional: true };
+    const fault = (await samsa.call('POST /faults', barrier)).body;
+    const unchecked = await samsa.call('POST /topics/orders/wait', { timeoutMs: 1 });
+    await samsa.call(`DELETE /faults/${fault.id}`);
+    expect(unchecked).toMatchObject({ status: 504, body: { code: 'NOT_CHECKED' } });
+    const checked = await samsa.call(`POST /faults/${fault.id}/wait`, { times: 1000, timeoutMs: 1 });
+    expect([checked.status, checked.body.code]).toEqual([504, undefined]);
+  });
+
   test('responds to a request to wait for records with those records, or with an explanation if the wait times out', async () => {
     const waiting = samsa.call('POST /topics/orders/wait', { count: 2, ...LONG });
     await produce({ value: 'tea' });

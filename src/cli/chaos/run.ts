@@ -3,6 +3,7 @@ import type { TracedRequest } from '../../../protocol/diagnostics.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
+import { codeOf } from '../../common/platform/failure.ts';
 import { History, type OpenTransaction } from './history.ts';
 import { type Setup, UntestableError } from './options.ts';
 import { ProcessTree } from './process-tree.ts';
@@ -202,9 +203,9 @@ export class Run {
         const untouched = partitions.find((name) => !offsets.map(partitionName).includes(name));
         if (untouched !== undefined) return `group ${group} has committed nothing for ${untouched}`;
       } catch (failure) {
-        const { message } = tolerate('REQUEST_TIMED_OUT')(failure);
+        const { message, cause } = tolerate('REQUEST_TIMED_OUT')(failure);
         // On a busy machine, the time can run out before the broker has checked even once.
-        if (message.startsWith('the callback did not finish')) return this.lag(confirmMs + CONFIRM_MS);
+        if (codeOf(cause) === 'NOT_CHECKED') return this.lag(confirmMs + CONFIRM_MS);
         // The lines after the first list the broker's findings.
         return message.split('\n')[0];
       }

@@ -54,12 +54,12 @@ export class TestBroker {
     this.#stop = stop;
   }
 
-  /** Rejects with the `KafkaError` of the problem document. Encode the names in `path` with `route`. */
+  /** Rejects with a `KafkaError` whose `cause` is the problem document. Encode the names in `path` with `route`. */
   async call<T = unknown>(method: 'GET' | 'POST' | 'DELETE', path: string, body?: object): Promise<T> {
     const outgoing = request(this.ready.controlUrl + path, { method, agent: this.#agent });
     const [response] = await once(outgoing.end(JSON.stringify(body)), 'response');
     const content = JSON.parse((await text(response)) || '{}');
-    if (response.statusCode >= 400) throw new KafkaError(content.error, content.detail);
+    if (response.statusCode >= 400) throw new KafkaError(content.error, content.detail, { cause: content });
     return content;
   }
 

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { urlOf } from '../../common/net/address.ts';
+import { codeOf } from '../../common/platform/failure.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { stringify } from '../../services/http/json-text.ts';
 import { isJsonValue } from '../../services/http/json-values.ts';
@@ -78,7 +79,8 @@ export class ControlServer {
       else send(response, 200, 'application/json', stringify(body ?? {}));
     } catch (failure) {
       const problem = problemOf(isInvalidInput(failure) ? new KafkaError('INVALID_REQUEST', failure.message) : failure);
-      send(response, problem.status, PROBLEM_TYPE, JSON.stringify(problem));
+      const code = problem.error === 'REQUEST_TIMED_OUT' ? codeOf(Object(failure).cause) : undefined;
+      send(response, problem.status, PROBLEM_TYPE, JSON.stringify({ ...problem, code }));
     }
   }
 
