@@ -1,12 +1,14 @@
 /** Compares what a broker or cluster serves over the Kafka protocol with a `Ledger`. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
+import { FETCH_VERSION, Fetcher } from '../../../src/client/fetch.ts';
 import { committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { type Isolation, listOffsets } from '../../../src/client/offsets.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import * as api from '../../support/apis.ts';
 import type { World } from '../world.ts';
 import { describeRecord, existingPartitions, type Ledger, type PartitionLedger, type SentRecord } from './ledger.ts';
 import { GROUP, sendBatch, Workload } from './workload.ts';
@@ -115,10 +117,16 @@ export class Checker {
     if (start > Math.max(place.mayStartAt, retainedFrom)) {
       throw new Violation(`lost head: ${name} starts at ${start}, but nobody deleted more than ${place.mayStartAt}`);
     }
+    const lost = new Set<SentRecord>();
     for (const record of place.records.filter(isPlaced)) {
       const { offset, isFlushed } = record;
       if (offset < start || offsets.has(record) || this.#isCompactedAway(place, record, served)) continue;
-      if (offset >= end && this.#excuses.lostUnflushed === true && isFlushed !== true) continue;
+      const mayBeLost = this.#excuses.lostUnflushed === true && isFlushed !== true;
+      // After the restart, the coordinator may have appended a marker in place of the lost end.
+      if (mayBeLost && (offset >= end || (await this.#hasMarkerAt(place, offset)))) {
+        lost.add(record);
+        continue;
+      }
       if (!isDamaged || (offset < end && !corrupt.has(offset))) {
         const how = offset < end ? 'skipped' : 'lost';
         throw new Violation(`${how} record: ${describeRecord(place, record)}; the log has ${start} to ${end}`);
@@ -128,9 +136,16 @@ export class Checker {
     if (isDamaged) return;
     for (const record of place.records) {
       if (offsets.has(record)) record.offset = offsets.get(record)!;
-      else if ((record.offset ?? 0) >= end) delete record.offset;
+      else if ((record.offset ?? 0) >= end || lost.has(record)) delete record.offset;
     }
     await this.#checkRetry(place, served);
+  }
+
+  async #hasMarkerAt({ topic, partition }: PartitionLedger, offset: number): Promise<boolean> {
+    const topics = [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 }] }];
+    const { responses } = await (await this.#client.any()).send(api.fetch, { topics }, { maxVersion: FETCH_VERSION });
+    const [batch] = batches(responses[0]!.partitions[0]!.records ?? Buffer.alloc(0));
+    return batch?.isControl === true && batch.baseOffset === offset;
   }
 
   /** A producer that repeats its last batch must not create duplicates. */
