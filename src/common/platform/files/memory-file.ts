@@ -7,6 +7,7 @@ import type { Random } from '../random.ts';
 type Change = { readonly position: number; readonly bytes: Buffer } | { readonly size: number };
 
 const SECTOR_BYTES = 512;
+const NO_BYTES = Buffer.alloc(0);
 
 export class MemoryFile {
   modifiedMs: number;
@@ -118,27 +119,32 @@ export class MemoryFile {
 }
 
 class Content {
-  bytes = Buffer.alloc(0);
+  bytes = NO_BYTES;
   size = 0;
+  /** Whether a copy uses the same `bytes`. Simulations copy whole disks, but then change only a few files. */
+  #isShared = false;
 
   copy(): Content {
     const copy = new Content();
-    copy.bytes = Buffer.from(this.bytes.subarray(0, this.size));
+    copy.bytes = this.bytes;
     copy.size = this.size;
+    copy.#isShared = true;
+    this.#isShared = true;
     return copy;
   }
 
   put(bytes: Buffer, position: number): void {
-    const end = position + bytes.length;
-    if (end > this.size) this.resize(end);
+    this.resize(Math.max(this.size, position + bytes.length));
     bytes.copy(this.bytes, position);
   }
 
   resize(size: number): void {
-    if (size > this.bytes.length) {
-      const grown = Buffer.alloc(Math.max(size, this.bytes.length * 2, 256));
-      this.bytes.copy(grown, 0, 0, this.size);
-      this.bytes = grown;
+    const isFull = size > this.bytes.length;
+    if (isFull || this.#isShared) {
+      const own = Buffer.alloc(isFull ? Math.max(size, this.bytes.length * 2, 256) : size);
+      this.bytes.copy(own, 0, 0, Math.min(size, this.size));
+      this.bytes = own;
+      this.#isShared = false;
     } else if (size < this.size) {
       this.bytes.fill(0, size, this.size);
     }
