@@ -11,6 +11,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { nodeOfPackage } from '../compat-tests/support/tools.mjs';
 import { ensureInstalled, root } from './bootstrap.mjs';
 import { reportCoverage } from './recovery-coverage.mjs';
 import { simulations } from './simulations.mjs';
@@ -61,6 +62,12 @@ const coverage = values.coverage
  * compaction is never garbage-collected.
  */
 const SEEDS_A_PROCESS = 250;
+/**
+ * With these flags on the newest Node, simulations take half as long as on Node 20. They spread their time over so many
+ * functions that TurboFan costs more than it saves, and most of their garbage dies young.
+ */
+const node = nodeOfPackage('node-newest');
+const V8_FLAGS = ['--no-turbofan', '--min-semi-space-size=64', '--max-semi-space-size=64'];
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
 // The search for deliberately planted bugs runs in a single process, so it cannot use more than `SEEDS_A_PROCESS`
@@ -70,6 +77,9 @@ const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);
 const startedMs = performance.now();
 const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
+/** The faults that the passing seeds have checked, by kind. */
+const checked = new Map();
+const crashStates = new Set();
 if (!isOne) {
   const disk = values.disk && ` --disk ${values.disk}`;
   console.log(`${kind}: seeds ${next} to ${end - 1}`);
@@ -79,10 +89,16 @@ if (!isOne) {
 function simulate(first, count) {
   const env = { ...process.env, SAMSA_TEST_DISK: values.disk, ...(isOne ? { SEED: values.seed } : {}) };
   if (coverage !== undefined) env.NODE_V8_COVERAGE = coverage;
-  const args = ['--enable-source-maps', outfile, kind, String(first), String(count)];
-  const child = spawn(process.execPath, args, { cwd: root, stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
-  child.on('message', (counts) => {
+  // Only a replay prints stack traces.
+  const args = [...V8_FLAGS, ...(isOne ? ['--enable-source-maps'] : []), outfile, kind, String(first), String(count)];
+  const stdio = ['inherit', 'inherit', 'inherit', 'ipc'];
+  const child = spawn(node, args, { cwd: root, stdio, env, serialization: 'advanced' });
+  child.on('message', ({ counts, faults }) => {
     for (const name of Object.keys(totals)) totals[name] += counts[name];
+    for (const { faults: byKind, states } of faults) {
+      if (states !== undefined) for (const state of states) crashStates.add(state);
+      else for (const [name, count] of Object.entries(byKind)) checked.set(name, (checked.get(name) ?? 0) + count);
+    }
   });
   return new Promise((resolve) => child.on('close', (code) => resolve(code === 0)));
 }
@@ -104,6 +120,8 @@ if (!isPlanted) {
       `${totals.losses} losses of ${totals.lostRecords} records in ${totals.withLosses} histories`,
   );
 }
+if (crashStates.size > 0) checked.set('distinct crash states', crashStates.size);
+for (const [name, count] of checked) console.log(`${count} ${name} passed`);
 const [passed, failed] = isPlanted
   ? ['all planted bugs were found', 'a planted bug was not found']
   : ['all histories passed', 'some histories failed'];

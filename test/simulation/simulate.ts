@@ -59,6 +59,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
 const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
 const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
+const faults: FaultCounts[] = [];
 if (kind === 'planted') {
   await catchBugs({
     ...plantedBugs,
@@ -70,7 +71,7 @@ if (kind === 'planted') {
     ...plantedBalancingBugs,
   });
 } else await simulate(simulations[kind]!);
-await new Promise((resolve) => process.send?.(counts, resolve) ?? resolve(null));
+await new Promise((resolve) => process.send?.({ counts, faults }, resolve) ?? resolve(null));
 // Exit explicitly, because killed brokers may still have pending work that would keep the process alive.
 process.exit();
 
@@ -90,10 +91,10 @@ async function simulate(run: Simulation): Promise<void> {
         counts.lostRecords++;
         console.log(`seed ${seed}: excused: the write at ${partition}:${offset} was deduplicated under a reused epoch`);
       }
-      for (const [fault, count] of Object.entries(hasFaults(result) ? result.faults : {})) {
-        console.log(`seed ${seed}: ${count} ${fault}`);
-      }
-      if (seeds.length === 1) console.log(`seed ${seed}:`, inspect(result, { depth: 1 }));
+      if (hasFaults(result)) {
+        faults.push(result);
+        for (const [fault, count] of Object.entries(result.faults)) console.log(`seed ${seed}: ${count} ${fault}`);
+      } else if (seeds.length === 1) console.log(`seed ${seed}:`, inspect(result, { depth: 1 }));
     } catch (failure) {
       counts.failed++;
       process.exitCode = 1;

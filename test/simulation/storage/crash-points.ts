@@ -33,6 +33,8 @@ import { type Features, featuresOf, settingsFor, Workload } from './workload.ts'
 /** The number of distinct faults that a run has checked, by kind. */
 export interface FaultCounts {
   readonly faults: Readonly<Record<string, number>>;
+  /** The digests of the crash states. Different seeds share a few, such as the empty disk. */
+  readonly states?: ReadonlySet<number>;
 }
 
 const STEPS = 30;
@@ -133,22 +135,30 @@ class Bench extends World {
   }
 
   /**
-   * Runs the workload from an empty machine.
+   * Starts the broker and runs the workload.
    * @param afterStep returns true to end the workload early
+   * @param firstStep 0 on an empty machine
    */
-  async work(afterStep: () => Promise<boolean> | boolean): Promise<void> {
+  async work(afterStep: () => Promise<boolean> | boolean, firstStep = 0): Promise<void> {
+    let step: number | undefined = firstStep;
+    while (step !== undefined) step = await this.workUntilRestart(afterStep, step);
+  }
+
+  /** Like `work`, but returns the next step as soon as the workload wants a restart, or undefined at its end. */
+  async workUntilRestart(afterStep: () => Promise<boolean> | boolean, firstStep: number): Promise<number | undefined> {
     const { workload } = this;
     await this.boot();
-    await this.perform('topics are created', workload.begin(this.features));
-    for (let step = 0; step < STEPS && !(await afterStep()); step++) {
+    if (firstStep === 0) await this.perform('topics are created', workload.begin(this.features));
+    for (let step = firstStep; step < STEPS && !(await afterStep()); step++) {
       const dice = this.random.float();
       if (dice < 0.06) {
         await this.stop();
         markFlushed(this.ledger);
       }
-      if (dice < 0.12) await this.boot();
-      else await this.perform('an operation ends', workload.step());
+      if (dice < 0.12) return step + 1;
+      await this.perform('an operation ends', workload.step());
     }
+    return undefined;
   }
 
   /** Checks the running broker against the ledger. */
@@ -250,7 +260,49 @@ export async function runCrashPoints(seed: number, stride = STRIDE): Promise<Fau
   await bench.stop();
   await drain();
   findings.throwIfAny();
-  return { faults: { 'crash states': states.size } };
+  return { faults: { 'crash states': states.size }, states };
+}
+
+/** A start of the broker during a workload. Every bench that continues from it performs the same operations. */
+interface Restart {
+  readonly seed: number;
+  readonly step: number;
+  readonly elapsedMs: number;
+  readonly state?: State;
+}
+
+interface Operation {
+  readonly operation: FileOperation;
+  readonly path: string;
+  readonly restart: Restart;
+  /** The number of operations between the restart and this one. */
+  readonly index: number;
+}
+
+async function continueFrom({ seed, state, elapsedMs }: Restart): Promise<Bench> {
+  const bench = new Bench(seed, state);
+  await bench.run(elapsedMs);
+  return bench;
+}
+
+/** Runs a workload without faults. Each process gets a new bench, so that a replay can skip the earlier processes. */
+async function recordOperations(seed: number): Promise<{ operations: Operation[]; end: State }> {
+  const operations: Operation[] = [];
+  for (let next: Restart = { seed, step: 0, elapsedMs: 0 }; ; ) {
+    const restart = next;
+    const bench = await continueFrom(restart);
+    let index = 0;
+    bench.machine.disk.onOperation = (operation, path) => {
+      operations.push({ operation, path, restart, index: index++ });
+    };
+    const step = await bench.workUntilRestart(() => false, restart.step);
+    if (step === undefined) {
+      await bench.stop();
+      return { operations, end: bench.capture() };
+    }
+    const elapsedMs = bench.time.monotonic();
+    next = { seed: crc32(`${seed} ${step}`) % 2 ** 30, step, elapsedMs, state: bench.capture() };
+  }
 }
 
 /**
@@ -259,37 +311,35 @@ export async function runCrashPoints(seed: number, stride = STRIDE): Promise<Fau
  */
 export async function runDiskErrors(seed: number, stride = STRIDE): Promise<FaultCounts> {
   const { isDurable } = featuresOf(seed);
-  const operations: { readonly operation: FileOperation; readonly path: string }[] = [];
-  const plain = new Bench(seed);
-  plain.machine.disk.onOperation = (operation, path) => void operations.push({ operation, path });
-  await plain.work(() => false);
-  await plain.stop();
+  const { operations, end } = await recordOperations(seed);
   const findings = new Findings();
   const random = seededRandom(seed);
   let errors = 0;
-  for (const [target, { operation, path }] of operations.entries()) {
+  for (const [at, { operation, path, restart, index: target }] of operations.entries()) {
     const [dice, code, isKilled] = [random.float(), random.float() < 0.5 ? 'EIO' : 'ENOSPC', random.float() < 0.5];
-    const name = `${target} ${operation} ${path}`;
-    if (dice * stride >= 1 || !SELECTED.test(name)) continue;
-    errors++;
-    await findings.note(name, async () => {
-      const bench = new Bench(seed);
+    if (dice * stride >= 1) continue;
+    await findings.note(`${at} ${operation} ${path}`, async () => {
+      const bench = await continueFrom(restart);
       const { disk } = bench.machine;
       let count = 0;
-      disk.onOperation = () => {
+      let failed: string | undefined;
+      disk.onOperation = (actual, actualPath) => {
         if (count++ !== target) return;
-        bench.tell(`${operation} of ${path} fails`);
+        failed = `${actual} of ${actualPath}`;
+        bench.tell(`${failed} fails`);
         disk.inject({ operation, code: mayChangeDisk(operation) ? code : 'EIO', times: 1 });
       };
       let stepsLeft = 2;
       // Anything may fail until the restart, but whatever is acknowledged must last.
       const tell = (failure: unknown) => bench.tell(String(failure));
-      await bench.work(() => count > target && stepsLeft-- === 0).catch(tell);
+      await bench.work(() => count > target && stepsLeft-- === 0, restart.step).catch(tell);
       if (!isKilled || count <= target) {
         bench.exit = undefined;
         await bench.stop().catch(tell);
       }
       disk.onOperation = undefined;
+      if (failed !== `${operation} of ${path}`) throw new Error(`the replay diverged: it reached ${failed}`);
+      errors++;
       await bench.boot();
       await bench.run(SETTLE_MS);
       await bench.check();
@@ -301,7 +351,7 @@ export async function runDiskErrors(seed: number, stride = STRIDE): Promise<Faul
       await bench.check();
     });
   }
-  await failLogs(seed, plain.capture(), findings, stride);
+  await failLogs(seed, end, findings, stride);
   findings.throwIfAny();
   return { faults: { 'injected errors': errors } };
 }
