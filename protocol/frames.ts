@@ -31,3 +31,10 @@ export function decodeResponse<Res extends Message>(response: Res, apiVersion: n
   codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);
   return decodeWhole(response, apiVersion, frame.subarray(reader.position));
 }
+
+/** Like `decodeResponse`, but yields wherever the caller may pause, and ignores trailing bytes. */
+export function decodeResponseInSteps<Res extends Message>(response: Res, apiVersion: number, frame: Buffer) {
+  const reader = new Reader(frame);
+  codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);
+  return codec(response, apiVersion).decodeInSteps(reader);
+}

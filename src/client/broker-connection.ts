@@ -59,8 +59,16 @@ export interface ClientPorts {
   readonly memory?: ReceivingMemory;
   /** A larger response closes the connection. Default: 256 MiB. */
   readonly maxResponseBytes?: number;
-  /** Called with the size of each response before it is decoded. It may throw to fail the request. */
-  readonly onResponse?: ((response: Message, bytes: number) => void) | undefined;
+  /** Set if the brokers are not trusted. */
+  readonly guard?: ResponseGuard | undefined;
+}
+
+/** Limits what a client accepts from its brokers, on all its connections together. */
+export interface ResponseGuard {
+  /** See `ClientSocketOptions.onBuffered`. */
+  buffered(bytes: number): void;
+  /** Replaces `decodeResponse`. */
+  decode<Res extends Message>(response: Res, version: number, frame: Buffer): Promise<Decoded<Res>>;
 }
 
 /** An API, as a pair of request and response schemas. */
@@ -103,7 +111,7 @@ export class BrokerConnection {
   readonly #config: ConnectionConfig;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #onResponse: ClientPorts['onResponse'];
+  readonly #guard: ResponseGuard | undefined;
   readonly #versions = new Map<number, { readonly minVersion: number; readonly maxVersion: number }>();
   #correlationId = 0;
   /** When the client must re-authenticate (KIP-368), in monotonic time. */
@@ -115,14 +123,14 @@ export class BrokerConnection {
     address: Address,
     socket: ClientSocket,
     config: ConnectionConfig,
-    { clock, random, onResponse }: ClientPorts,
+    { clock, random, guard }: ClientPorts,
   ) {
     this.address = address;
     this.#socket = socket;
     this.#config = config;
     this.#clock = clock;
     this.#random = random;
-    this.#onResponse = onResponse;
+    this.#guard = guard;
   }
 
   /**
@@ -132,7 +140,7 @@ export class BrokerConnection {
   static async open(
     address: Address,
     config: ConnectionConfig,
-    { clock, random, network = nodeNetwork, memory, onResponse, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
+    { clock, random, network = nodeNetwork, memory, guard, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
     const socket = await ClientSocket.connect({
@@ -143,8 +151,9 @@ export class BrokerConnection {
       connectTimeoutMs,
       maxFrameBytes: maxResponseBytes,
       memory,
+      onBuffered: guard?.buffered.bind(guard),
     });
-    const connection = new BrokerConnection(address, socket, config, { clock, random, onResponse });
+    const connection = new BrokerConnection(address, socket, config, { clock, random, guard });
     try {
       await connection.#learnVersions();
       if (sasl !== undefined) await connection.#authenticate(sasl);
@@ -227,9 +236,11 @@ export class BrokerConnection {
     body: Encodable<Req>,
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
-    const result = await this.#exchange(request, version, body, timeoutMs);
-    this.#onResponse?.(response, result.length);
-    return decodeResponse(response, version, result);
+    return this.#decode(response, version, await this.#exchange(request, version, body, timeoutMs));
+  }
+
+  #decode<Res extends Message>(response: Res, version: number, frame: Buffer): Decoded<Res> | Promise<Decoded<Res>> {
+    return this.#guard?.decode(response, version, frame) ?? decodeResponse(response, version, frame);
   }
 
   async #exchange<Req extends Message>(
@@ -270,8 +281,13 @@ export class BrokerConnection {
     // versions that it does support (KIP-511).
     const isRefused = frame.length >= 6 && frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION;
     const response = isRefused
-      ? await this.#send(API_VERSIONS, apiVersionsIn(frame), body, requestTimeoutMs)
-      : decodeResponse(apiVersionsResponse, NEWEST_API_VERSIONS, frame);
+      ? await this.#send(
+          API_VERSIONS,
+          apiVersionsIn(await this.#decode(apiVersionsResponse, 0, frame)),
+          body,
+          requestTimeoutMs,
+        )
+      : await this.#decode(apiVersionsResponse, NEWEST_API_VERSIONS, frame);
     if (response.errorCode !== ErrorCode.NONE) {
       const { host, port, expected } = this.address;
       const isAnother = response.errorCode === ErrorCode.REBOOTSTRAP_REQUIRED;
@@ -359,8 +375,7 @@ async function freshToken(source: () => string | Promise<string>, timeoutMs: num
   }
 }
 
-function apiVersionsIn(refusal: Buffer): number {
-  const { apiKeys } = decodeResponse(apiVersionsResponse, 0, refusal);
+function apiVersionsIn({ apiKeys }: Decoded<typeof apiVersionsResponse>): number {
   const known = apiKeys.find(({ apiKey }) => apiKey === apiVersionsRequest.apiKey);
   return Math.min(known?.maxVersion ?? 0, NEWEST_API_VERSIONS);
 }

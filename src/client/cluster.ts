@@ -18,6 +18,9 @@ import { Throttles } from './throttles.ts';
 /** The last FindCoordinator version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
 
+/** Brokers that have left are remembered, because a response may be stale, but not without bound. */
+const MAX_KNOWN_BROKERS = 1000;
+
 const FIRST_BACKOFF_MS = 50;
 /**
  * How long retries must keep failing before `onTrouble` is called. A leader election usually takes less time than this.
@@ -167,12 +170,14 @@ export class Cluster {
     const response = await (await (askedId === undefined ? this.any() : this.broker(askedId))).send(METADATA, body);
     throwIfFailed(response, 'Metadata');
     const { clusterId } = response;
+    if (this.#brokers.size > MAX_KNOWN_BROKERS) this.#brokers.clear();
     for (const { nodeId, host, port } of response.brokers) {
       this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
     }
+    // Cache leaders only for the requested topics or, when listing all topics, for those that are already in use.
+    const wanted = topics === null ? this.#leaders : new Set(topics);
     for (const { name, partitions } of response.topics) {
-      // When listing all topics, cache leaders only for topics that are already in use.
-      if (topics === null && !this.#leaders.has(name ?? '')) continue;
+      if (!wanted.has(name ?? '')) continue;
       const leaders: number[] = [];
       for (const { partitionIndex, leaderId } of partitions) leaders[partitionIndex] = leaderId;
       this.#leaders.set(name ?? '', leaders);
@@ -229,6 +234,11 @@ export class Cluster {
   forgetLeader(topic: string, partition: number): void {
     const leaders = this.#leaders.get(topic);
     if (leaders !== undefined) leaders[partition] = -1;
+  }
+
+  /** Empties the cache of leaders, and stops sharing it with related clients. No lookup may be in progress. */
+  forgetLeaders(): void {
+    this.#leaders = new Map();
   }
 
   /** The broker that coordinates a group or transactional ID. */

@@ -4,6 +4,9 @@ import type { BrokerConnection } from './broker-connection.ts';
 /** A network connection to a broker, or a link to the in-process broker. */
 export type BrokerLink = Pick<BrokerConnection, 'isClosed' | 'send' | 'versionOf' | 'close'>;
 
+/** Far above the size of any cluster. It bounds the connections to one that keeps advertising new addresses. */
+const MAX_CONNECTIONS = 1000;
+
 interface Pooled {
   readonly opened: Promise<BrokerLink>;
   /** Closes the connection, or aborts the pending connection attempt. */
@@ -33,6 +36,11 @@ export class ConnectionPool {
       connection.close();
       // Another caller may already be reconnecting.
       if (this.#connections.get(name) !== existing) return this.get(name, open);
+    }
+    if (existing === undefined && this.#connections.size >= MAX_CONNECTIONS) {
+      const [name, oldest] = this.#connections.entries().next().value!;
+      this.#connections.delete(name);
+      oldest.close();
     }
     const pooled = pool(open());
     this.#connections.set(name, pooled);

@@ -30,4 +30,6 @@ test.each(Object.keys(SOURCES))('a mirror reports or copies a source with %s', a
   const status = async () => (await cli(broker.port, ['mirror', 'status', 'm', '--json'])).stdout;
   await expect.poll(status, { timeout: POLL_TIMEOUT_MS }).toMatch(problem);
   expect(await endOffset()).toBeLessThanOrEqual(0);
+  // No topic may become readable without its ACLs.
+  if (problem.source.includes('ACLs')) expect(await endOffset()).toBe(-1);
 });

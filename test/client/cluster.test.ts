@@ -47,6 +47,18 @@ async function writeToTwo(port: number, open: OpenBroker): Promise<(number | str
 }
 
 describe('cluster client', () => {
+  test('topics that a broker adds to a Metadata response are not cached', async () => {
+    let requests = 0;
+    const topics = ['asked', 'added'].map((name) => ({ name, partitions: [{ partitionIndex: 0, leaderId: 1 }] }));
+    const send = async () => {
+      requests++;
+      return { errorCode: 0, clusterId: null, brokers: [], topics };
+    };
+    const cluster = clusterAt(1, {}, async () => ({ isClosed: false, versionOf: () => 9, close() {}, send }) as never);
+    for (const topic of ['asked', 'asked', 'added']) await cluster.leadersOf([{ topic, partition: 0 }]);
+    expect(requests).toBe(2);
+  });
+
   test('records sent during a broker restart are written exactly once and in order', async () => {
     const started = await startTestBroker({ listeners: `PLAINTEXT://127.0.0.1:${await freePort()}` });
     const cluster = clusterAt(started.port);

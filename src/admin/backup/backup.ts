@@ -106,7 +106,7 @@ const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
   [SCHEDULED_MESSAGES_TOPIC]: 'delayed messages are not backed up',
 };
 const NEVER_BACKED_UP =
-  'open transactions, broker configs, passwords, delegation tokens and transactional IDs are never backed up, nor is anything that ACLs hide from this user';
+  'open transactions, broker configs, passwords, delegation tokens, transactional IDs and the settings of queues that have never run are never backed up, nor is anything that ACLs hide from this user';
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
   const account = new Account();

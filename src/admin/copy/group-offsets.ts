@@ -75,8 +75,10 @@ export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<str
 async function queuePositions(cluster: Cluster, group: string, topics: ReadonlySet<string>) {
   const read = async () =>
     (await shareOffsets(cluster, group, topics)).filter(({ topic, offset }) => offset !== null && topics.has(topic));
-  const partitions = await read();
-  const led = await deliveriesOf(cluster, group, partitions, { asksStates: true });
+  const [partitions, led] = await cluster.retrying(async () => {
+    const stored = await read();
+    return [stored, await deliveriesOf(cluster, group, stored, { asksStates: true })] as const;
+  });
   // Apache Kafka's leaders do not report positions. But if a partition has no lag, then everything below an end offset
   // that was read earlier is finished.
   const drained = partitions.filter((each) => each.lag === 0 && !led.has(partitionName(each)));

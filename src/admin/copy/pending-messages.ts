@@ -80,7 +80,9 @@ export function isAtOrBefore(baseSequence: number, lastSequence: number | undefi
 /** Returns the sorted offsets of the records that hold the pending messages of the copied partitions. */
 export async function findPending(log: SchedulerLog, copies: Copies): Promise<Float64Array> {
   const pending = new Map<IntegerKey, number>();
-  const uncommitted = new Map<IntegerKey, (readonly [id: IntegerKey, offset: number])[]>();
+  const uncommitted = new Map<IntegerKey, IntegerKey[]>();
+  /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
+  const held = new Map<IntegerKey, number>();
   const inDoubt = new Map<IntegerKey, Delivery & { readonly copy: CopyOfTarget }>();
   let uncommittedCount = 0;
   const addDelivery = (key: Buffer, value: Buffer): void => {
@@ -97,11 +99,13 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
     const id = idOf(key);
     if (value === null) {
       pending.delete(id);
+      held.delete(id);
       inDoubt.delete(id);
     } else if (copies.has(partitionKey(targetOf(value)))) {
       if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany(`${MAX_PENDING} delayed messages`);
       if (!batch.isTransactional) return void pending.set(id, offset);
-      getOrInsert(uncommitted, integerKey(batch.producerId), () => []).push([id, offset]);
+      getOrInsert(uncommitted, integerKey(batch.producerId), () => []).push(id);
+      held.set(id, offset);
       uncommittedCount++;
       if (uncommitted.size > MAX_OPEN_TRANSACTIONS) throw tooMany(`${MAX_OPEN_TRANSACTIONS} open transactions`);
     }
@@ -110,7 +114,11 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
     const messages = uncommitted.get(integerKey(batch.producerId)) ?? [];
     uncommitted.delete(integerKey(batch.producerId));
     uncommittedCount -= messages.length;
-    if (controlType(marker) === 'commit') for (const [id, offset] of messages) pending.set(id, offset);
+    const isCommit = controlType(marker) === 'commit';
+    for (const id of messages) {
+      if (isCommit && held.has(id)) pending.set(id, held.get(id)!);
+      held.delete(id);
+    }
   };
   for await (const chunk of log.read()) {
     for (const batch of chunk) {

@@ -2,12 +2,13 @@
  * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
  */
 
-import { type Acl, ResourceType } from '../../../protocol/acls.ts';
+import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
 import { deleteAcls, filterFor } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
+import { mapInSlices } from '../copy/limits.ts';
 import type { MirrorDefinition } from './definition.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -19,6 +20,7 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 
 /** Narrowing multiplies the source's wildcard ACLs by the number of its resources. */
 const MAX_COPIES = 100_000;
+const MAX_COPIED_CHARS = 16_000_000;
 /** The limit for comparing the wildcard and prefixed ACLs with the resource names. */
 const MAX_COMPARISONS = 10_000_000;
 /** After about this many comparisons, the sync yields to the event loop. */
@@ -88,30 +90,41 @@ export class AclSync {
     const existing = new Set(local.map(aclKey));
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
-    let [comparisons, yieldedAt] = [0, 0];
+    let [comparisons, yieldedAt, chars] = [0, 0, 0];
     for (const acl of acls) {
       if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
         yieldedAt = comparisons;
         await nextTurn(this.#source.ports.clock);
       }
-      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names).filter(mayCopy)) copies.push(copy);
+      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) {
+        chars += copy.resourceName.length + copy.principal.length + copy.host.length;
+        if (chars > MAX_COPIED_CHARS) break;
+        if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
+      }
       if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
-      if (copies.length <= MAX_COPIES && comparisons <= MAX_COMPARISONS) continue;
+      if (copies.length <= MAX_COPIES && chars <= MAX_COPIED_CHARS && comparisons <= MAX_COMPARISONS) continue;
       const advice = 'start the mirror with --all-acls or --no-acls';
       throw new KafkaError(
         'POLICY_VIOLATION',
         `the source has too many ACLs to apply to each mirrored resource; ${advice}`,
       );
     }
-    const kept = new Set(copies.map(aclKey));
+    const keys = await mapInSlices(this.#source, copies, aclKey);
+    const kept = new Set(keys);
     const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
+    const revoke = async (permission: number): Promise<void> => {
+      const filters = revoked.filter(({ permissionType }) => permissionType === permission).map(filterFor);
+      if (filters.length > 0) await deleteAcls(this.#destination, filters);
+    };
+    // In this order, a failure never leaves more access than the source grants.
+    await revoke(AclPermission.ALLOW);
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
     await addAcls(
       this.#destination,
-      copies.filter((acl) => !existing.has(aclKey(acl))),
+      copies.filter((_, at) => !existing.has(keys[at]!)),
     );
-    if (revoked.length > 0) await deleteAcls(this.#destination, revoked.map(filterFor));
+    await revoke(AclPermission.DENY);
     await this.#ledger.remove(revoked.map(aclKey));
     const claimed =
       this.#scope === 'all' ? [] : previous.filter((acl) => kept.has(aclKey(acl)) && isLocal(acl.resourceName));

@@ -61,7 +61,7 @@ export function neverMirrored(definition?: MirrorDefinition): string[] {
     ...(topics.length + excludedTopics.length > 0 ? ['topics that --topics and --exclude-topics do not select'] : []),
     ...(acls === 'none' ? ['ACLs, because of --no-acls'] : []),
     ...(schemasTopic === null ? ['schemas, because of --no-schemas'] : []),
-    `${CLUSTER_SPECIFIC_NOTE}; users, quotas, cluster ACLs and anything that ACLs hide from the mirror are never copied`,
+    `${CLUSTER_SPECIFIC_NOTE}; users, quotas, cluster ACLs, the settings of queues that have never run and anything that ACLs hide from the mirror are never copied`,
   ];
 }
 

@@ -22,17 +22,23 @@ import {
   runningGroups,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
+import { mapInSlices } from '../copy/limits.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The epoch of a share group that no member has ever joined. */
 const NEW_GROUP_EPOCH = 1;
 
+/** The key of each offset repeats its group and topic. This allows about 200,000 offsets with ordinary names. */
+const MAX_OFFSETS_CHARS = 20_000_000;
+const OFFSET_CHARS = 60;
+
 interface GroupSync {
   readonly source: Cluster;
   readonly destination: Cluster;
   readonly ledger: Ledger;
-  /** The topics that are being copied, and all of the destination's topics that belong to the mirror. */
-  readonly topics: ReadonlySet<string>;
+  /** The topics that are being copied, with their numbers of partitions in the source. */
+  readonly topics: ReadonlyMap<string, number>;
+  /** All of the destination's topics that belong to the mirror. */
   readonly ownTopics: ReadonlySet<string>;
   readonly localTopics: ReadonlySet<string>;
   /** Whether the source has a topic of this name that the mirror does not select. */
@@ -47,7 +53,11 @@ interface GroupSync {
  */
 export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
-  const offsets = await readGroupOffsets(source, topics);
+  const listed = await readGroupOffsets(source, new Set(topics.keys()));
+  const offsets = listed.filter(({ topic, partition }) => partition >= 0 && partition < topics.get(topic)!);
+  const chars = offsets.reduce((sum, { group, topic }) => sum + group.length + topic.length + OFFSET_CHARS, 0);
+  if (chars > MAX_OFFSETS_CHARS)
+    throw new KafkaError('POLICY_VIOLATION', 'the source has too many group offsets; mirror fewer topics');
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
@@ -65,23 +75,29 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   notes.push(...incompleteQueues(offsets, configs, sync.isLeftOut));
   await deleteVanished(sync, offsets, localOffsets);
 
-  const local = new Map(localOffsets.map((each) => [offsetKey(each), each]));
-  const partitions = new Map<string, TopicPartition>(offsets.map((each) => [partitionName(each), each]));
+  const local = new Map<string, GroupOffset>();
+  const partitions = new Map<string, TopicPartition>();
+  await mapInSlices(source, localOffsets, (each) => local.set(offsetKey(each), each));
+  await mapInSlices(source, offsets, (each) => partitions.set(partitionName(each), each));
   const ends = await listOffsetsOnce(destination, [...partitions.values()], LATEST_TIMESTAMP);
-  const different = offsets.flatMap((original) => {
+  const compared = await mapInSlices(source, offsets, (original) => {
     const endOffset = ends.found.get(partitionName(original));
     const wanted = endOffset === undefined ? undefined : clampedTo(endOffset, original);
-    return wanted === undefined || isSame(wanted, local.get(offsetKey(wanted))) ? [] : [wanted];
+    return wanted === undefined || isSame(wanted, local.get(offsetKey(wanted))) ? undefined : wanted;
   });
-  const isAhead = (wanted: GroupOffset): boolean => wanted.offset > (local.get(offsetKey(wanted))?.offset ?? -1);
+  const different = compared.filter((each) => each !== undefined);
+  const ahead = new Set<GroupOffset>();
+  await mapInSlices(source, different, (each) => {
+    if (each.offset > (local.get(offsetKey(each))?.offset ?? -1)) ahead.add(each);
+  });
   const used = await groupsUsedIn(
     destination,
-    new Set(different.filter((each) => !isAhead(each)).map(({ group }) => group)),
+    new Set(different.filter((each) => !ahead.has(each)).map(({ group }) => group)),
   );
   for (const group of used)
     notes.push(`group ${group} has consumed in this cluster, so it is not rewound to its position in the source`);
-  const changes = different.filter((each) => isAhead(each) || !used.has(each.group));
-  await ledger.add((ledger.adopts ? offsets : changes).map(ledgerItem));
+  const changes = different.filter((each) => ahead.has(each) || !used.has(each.group));
+  await ledger.add(await mapInSlices(source, ledger.adopts ? offsets : changes, ledgerItem));
   for (const { group, reason } of await writeGroupOffsets(destination, changes)) {
     groups.delete(group);
     notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
@@ -105,10 +121,12 @@ async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Prom
 /** Deletes the copies of a group's offsets in a topic if the source no longer has them. */
 async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], localOffsets: readonly GroupOffset[]) {
   const { source, destination, ledger, topics } = sync;
-  const present = new Set(offsets.map(ledgerItem));
-  const unlisted = localOffsets
-    .filter((each) => topics.has(each.topic) && !present.has(ledgerItem(each)) && ledger.has(ledgerItem(each)))
-    .map((each) => [ledgerItem(each), each] as const);
+  const present = new Set(await mapInSlices(source, offsets, ledgerItem));
+  const unlisted: (readonly [item: string, copy: GroupOffset])[] = [];
+  await mapInSlices(source, localOffsets, (each) => {
+    const item = ledgerItem(each);
+    if (topics.has(each.topic) && !present.has(item) && ledger.has(item)) unlisted.push([item, each]);
+  });
   const used = await groupsUsedIn(destination, new Set(unlisted.map(([, { group }]) => group)));
   for (const [item, copies] of groupByTopic(unlisted)) {
     const { group: groupId, topic, isShareGroup } = copies[0]!;

@@ -9,6 +9,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs, describeConfigs } from '../../client/configs.ts';
 import { ledgerPrefix } from '../../common/config/mirror-keys.ts';
+import { mapInSlices } from '../copy/limits.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
 
 /** 72 bits, so that a source cannot craft an item with the hash of one that this cluster owns. */
@@ -46,7 +47,7 @@ export class Ledger {
 
   /** Stores the ledger even if it is empty, which distinguishes a new mirror from one that `adopts`. */
   async add(items: readonly string[]): Promise<void> {
-    const added = items.map(hashOf).filter((hash) => !this.#hashes.has(hash));
+    const added = (await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash));
     if (added.length === 0 && this.#stored[0] !== undefined) return;
     if (this.#hashes.size + added.length > MAX_ENTRIES) {
       throw new KafkaError('POLICY_VIOLATION', `a mirror copies at most ${MAX_ENTRIES} ACLs, groups and subjects`);

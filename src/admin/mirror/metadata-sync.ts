@@ -84,7 +84,7 @@ export class MetadataSync {
    * still run.
    */
   async run(): Promise<SyncResult> {
-    const { source, definition, localTopic } = this.#options;
+    const { source, definition, localTopic, localSchemasTopic } = this.#options;
     const result: SyncResult = { problems: [], notes: [], copied: { groups: 0, acls: 0, subjects: 0 } };
     const attempt = <T>(what: string, step: Promise<T>) =>
       step.catch((failure) => void result.problems.push(`${what}: ${reasonOf(failure)}`));
@@ -98,7 +98,7 @@ export class MetadataSync {
     };
     const selects = selectsTopic(definition);
     const leftOut = new Set<string>();
-    const matches = (name: string): boolean => selects(name) || !leftOut.add(name);
+    const matches = (name: string): boolean => (selects(name) && name !== localSchemasTopic) || !leftOut.add(name);
     const topics = await this.#withoutForeignQueues(
       await readTopics(source, matches, [], { withDefaults: true }),
       result,
@@ -111,14 +111,17 @@ export class MetadataSync {
     await attempt('ACLs', this.#acls.read(result.notes));
     const foreign = new Set(this.#foreignTopics());
     await copyAcls(ResourceType.TOPIC, [...this.#ownTopics(), ...added], (topic) => foreign.has(topic));
+    const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
-    for (const topic of topics) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+    for (const topic of topics) {
+      if (isProtected || localTopic(topic.name)) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+    }
     const sync = {
       source,
       destination: this.#options.destination,
       ledger: this.#ledger,
-      topics: new Set(names(topics.filter((topic) => this.#copyOf(topic) !== undefined))),
+      topics: new Map(topics.filter((topic) => this.#copyOf(topic)).map(({ name, partitions }) => [name, partitions])),
       ownTopics: new Set(this.#ownTopics()),
       localTopics: new Set(this.#options.localTopicNames()),
       isLeftOut: (topic: string) => leftOut.has(topic),

@@ -5,9 +5,6 @@
 
 import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
-import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import type { Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
@@ -27,6 +24,7 @@ import { type MirrorField, mirrorKey, mirrorTopicState } from '../../common/conf
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { CatchUp, endOffsets } from './catch-up.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
+import { SourceGuard } from './source-guard.ts';
 
 const SYNC_INTERVAL_MS = 5_000;
 const PROMOTION_INTERVAL_MS = 500;
@@ -34,6 +32,9 @@ const PROMOTION_INTERVAL_MS = 500;
 const FINAL_CHECK_MS = 5_000;
 const MAX_REPORTED = 8;
 const MAX_REPORTED_CHARS = 400;
+/** Per sync, because the source chooses the names and errors in these lines. */
+const MAX_LOGGED = 100;
+const MAX_LOGGED_CHARS = 1000;
 
 /** The value of the `stopping` field, with everything that another broker needs to finish the promotion. */
 interface Decision extends Pick<SyncResult, 'copied'> {
@@ -42,9 +43,6 @@ interface Decision extends Pick<SyncResult, 'copied'> {
   /** How many delayed messages were pending at `schedulerOffsets`, and in how many topics. */
   readonly expected?: { readonly messages: number; readonly topics: number };
 }
-
-/** A sync holds the source's topics, configs, offsets and ACLs in memory, and the source decides how many there are. */
-const MAX_SYNC_BYTES = 64 * 1024 ** 2;
 
 export class MirrorCoordinator {
   readonly #ports: MirrorPorts;
@@ -60,8 +58,7 @@ export class MirrorCoordinator {
   #catchUp: CatchUp | undefined;
   #promoting: string | undefined;
   #wake = (): void => {};
-  /** The size of the source's responses in the current sync. */
-  #receivedBytes = 0;
+  readonly #guard: SourceGuard;
 
   constructor(
     ports: MirrorPorts,
@@ -76,13 +73,14 @@ export class MirrorCoordinator {
     this.#logger = ports.loggers.named('samsa.replication');
     this.#syncedAtMs = ports.clock.monotonic();
     this.#destination = destination.apart();
+    this.#guard = new SourceGuard(ports.scheduler);
     this.#source = source instanceof Error ? source : this.#connect(source);
     void this.#run();
   }
 
   #connect({ definition, cluster: shared }: MirrorSource) {
     const { metadata, config } = this.#ports;
-    const cluster = shared.apart({ onResponse: (response, bytes) => this.#charge(response, bytes) });
+    const cluster = shared.apart({ guard: this.#guard });
     const localTopic = (topic: string) => {
       const image = metadata.image();
       const partitions = image.topicsByName.get(topic)?.partitions.size;
@@ -101,15 +99,6 @@ export class MirrorCoordinator {
       localConfigs: metadata.image().configs(ConfigResourceType.BROKER, ''),
     });
     return { definition, cluster, sync };
-  }
-
-  /** Fetched records have budgets of their own, by their decompressed size. */
-  #charge(response: Message, bytes: number): void {
-    if (response === fetchResponse) return;
-    this.#receivedBytes += bytes;
-    if (this.#receivedBytes <= MAX_SYNC_BYTES) return;
-    const excess = `the source has sent more than ${MAX_SYNC_BYTES / 1024 ** 2} MiB of metadata in one sync`;
-    throw new KafkaError('POLICY_VIOLATION', `${excess}; mirror fewer topics`);
   }
 
   /** The time since the last metadata sync that completed without errors. */
@@ -147,7 +136,8 @@ export class MirrorCoordinator {
 
   async #run(): Promise<void> {
     while (!this.#destination.isClosed) {
-      this.#receivedBytes = 0;
+      this.#guard.startRound();
+      if (!(this.#source instanceof Error)) this.#source.cluster.forgetLeaders();
       const woken = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -298,9 +288,9 @@ export class MirrorCoordinator {
   #setResult(result: Pick<SyncResult, 'problems' | 'notes'>): void {
     if (this.#destination.isClosed) return;
     const known = new Set([...(this.#result?.problems ?? []), ...(this.#result?.notes ?? [])]);
-    for (const line of [...result.problems, ...result.notes]) {
-      if (!known.has(line)) this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line}`);
-    }
+    const added = [...result.problems, ...result.notes].filter((line) => !known.has(line));
+    for (const line of added.slice(0, MAX_LOGGED))
+      this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line.slice(0, MAX_LOGGED_CHARS)}`);
     this.#result = result;
     if (result.problems.length === 0) this.#syncedAtMs = this.#ports.clock.monotonic();
   }

@@ -30,6 +30,7 @@ import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { Partition } from '../replication/partition.ts';
 import { PartitionCopy } from './partition-copy.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
+import { SourceGuard } from './source-guard.ts';
 
 const MAX_BYTES = 16 * 1024 ** 2;
 const MAX_PARTITION_BYTES = 2 * 1024 ** 2;
@@ -45,7 +46,7 @@ const MAX_BACKOFF_MS = 2_000;
 const FETCH_BY_NAME_VERSION = 12;
 const MAX_ERROR_CHARS = 1_000;
 /** The source decides how many brokers it has, so this limits how many of their responses are in memory. */
-const MAX_CONCURRENT_FETCHES = 6;
+const MAX_CONCURRENT_FETCHES = 4;
 /** The time between a mirror's small segments, so that a source cannot flood the disk with files. */
 const SEGMENT_PAUSE_MS = 100;
 
@@ -62,6 +63,7 @@ export interface TopicProgress {
 export class MirrorFetcher {
   readonly #ports: MirrorPorts;
   readonly #name: string;
+  readonly #guard: SourceGuard;
   readonly #source: Cluster;
   /**
    * The client for metadata lookups on the source. It has its own connections, so that lookups do not queue behind
@@ -88,8 +90,9 @@ export class MirrorFetcher {
   constructor(ports: MirrorPorts, name: string, { cluster, definition }: MirrorSource, destination: Cluster) {
     this.#ports = ports;
     this.#name = name;
-    this.#source = cluster;
-    this.#lookups = cluster.apart();
+    this.#guard = new SourceGuard(ports.scheduler);
+    this.#source = cluster.apart({ guard: this.#guard });
+    this.#lookups = this.#source.apart();
     this.#destination = destination;
     this.#bytesPerSecond = definition.bytesPerSecond ?? Number.POSITIVE_INFINITY;
   }
@@ -146,6 +149,8 @@ export class MirrorFetcher {
     while (unassigned().length > 0) {
       await this.#pause(exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, this.#retries++));
       const topics = byTopicName(unassigned());
+      this.#guard.startRound();
+      this.#lookups.forgetLeaders();
       try {
         const metadata = await this.#lookups.metadata(topics.map(([topic]) => topic));
         const found = new Map(metadata.topics.map((topic) => [topic.name, topic]));

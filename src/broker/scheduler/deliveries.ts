@@ -47,6 +47,16 @@ const REJECTED_DELAY_MS = 60_000;
 /** The pause after a rejected message, so that a topic that rejects all of them cannot keep the broker busy. */
 const REJECTED_PAUSE_MS = 100;
 /**
+ * Rejections that a new producer ID resolves. After an unclean election, the target partition may have lost the
+ * producer's earlier batches, and any writer of the topic can use the ID with a higher epoch.
+ */
+const OF_PRODUCER: readonly ErrorName[] = [
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'UNKNOWN_PRODUCER_ID',
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_TXN_STATE',
+];
+/**
  * Errors that indicate that the target partition did not append the batch and would reject it again if it were resent.
  */
 const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
@@ -54,8 +64,7 @@ const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'RECORD_LIST_TOO_LARGE',
   'INVALID_RECORD',
   'INVALID_TIMESTAMP',
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'UNKNOWN_PRODUCER_ID',
+  ...OF_PRODUCER,
 ]);
 
 /** Totals since broker startup. */
@@ -364,10 +373,7 @@ export class Deliveries {
   }
 
   async #rejected(target: Target, ids: readonly number[], progress: Progress, error: KafkaError): Promise<void> {
-    // After an unclean election, the target partition may have lost this producer's earlier batches. Switching to a new
-    // producer ID resolves the resulting sequence errors.
-    const isOfProducer = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.error === 'UNKNOWN_PRODUCER_ID';
-    if (!isOfProducer) {
+    if (!OF_PRODUCER.includes(error.error)) {
       progress.maxMessages = Math.ceil(ids.length / 2);
       if (ids.length === 1) {
         this.#postpone(target, ids[0]!, error);

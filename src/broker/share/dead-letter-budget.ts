@@ -7,8 +7,8 @@ import type { Clock } from '../../common/platform/clock.ts';
 const BROKER_BYTES = 32 * 1024 ** 2;
 const CLIENT_BYTES = 8 * 1024 ** 2;
 /**
- * No quota applies to dead letters, and copies of compressed records can be far larger than what their producer was
- * charged for. That excess is limited to 100 KB/s, after a burst of 2 MB.
+ * No quota applies to dead letters, which can be far larger than what their producer was charged for, because of
+ * compression or long headers. That excess is limited to 100 KB/s, after a burst of 2 MB.
  */
 const EXCESS_BYTES_PER_MS = 100;
 const EXCESS_BURST_MS = 20_000;
@@ -40,7 +40,7 @@ export class DeadLetterBudget {
     this.#paidAtMs.set(client, (this.#paidAtMs.get(client) ?? nowMs) + excessBytes / EXCESS_BYTES_PER_MS);
   }
 
-  /** How long the client must wait before it copies more records. */
+  /** How long the client must wait before it writes more letters. */
   pauseMs(client: string): number {
     return Math.max(0, Math.ceil((this.#paidAtMs.get(client) ?? 0) - EXCESS_BURST_MS - this.#clock.monotonic()));
   }

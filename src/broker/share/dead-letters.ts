@@ -7,7 +7,7 @@ import {
   isDeadLetterHeader,
   TIMESTAMP_HEADER,
 } from '../../../protocol/dead-letters.ts';
-import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
@@ -50,7 +50,9 @@ const LETTER_BYTES = 512;
  * fields).
  */
 const RECORD_OVERHEAD_BYTES = 36;
-const HEADER_OVERHEAD_BYTES = 4;
+const HEADER_OVERHEAD_BYTES = 8;
+/** The errors with which a topic refuses a batch because of one of its records. */
+const OF_CONTENT: readonly ErrorName[] = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD'];
 
 export interface DeadLetterPorts extends FetchPorts {
   readonly clock: Clock;
@@ -84,9 +86,9 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   const progress = { topic, client: group.client, offset: 0, copiesFrom: copiesRecords ? 0 : END };
   // Wait only between the parts, when no memory is reserved.
   for (let failedReads = 0; progress.offset !== END; ) {
-    const pauseMs = copiesRecords ? budget.pauseMs(progress.client) : 0;
+    const pauseMs = budget.pauseMs(progress.client);
     if (pauseMs > 0) {
-      const reason = "its user's dead letters take much more space than their compressed originals";
+      const reason = "its user's dead letters take much more space than their originals";
       ports.warn('paced dead letters', `share group ${group.id} waits ${pauseMs} ms to dead-letter records: ${reason}`);
       await sleep(clock, pauseMs, signal);
     }
@@ -141,12 +143,13 @@ async function writePart(
   let chargedBytes = 0;
   const flush = async (nextOffset: number): Promise<void> => {
     if (letters.length > 0) {
-      const excessBytes = (await send(dead, progress.topic, letters, compression, ports)) - chargedBytes;
-      if (compression !== 'none' && excessBytes > 0) budget.charge(progress.client, excessBytes);
+      const excessBytes = (await sendOrSplit(dead, progress.topic, letters, compression, ports)) - chargedBytes;
+      if (excessBytes > 0) budget.charge(progress.client, excessBytes);
     }
     [letters, bytes, compression, chargedBytes, progress.offset] = [[], 0, 'none', 0, nextOffset];
   };
   let originals = none(progress.copiesFrom);
+  let error: Buffer | undefined;
   for (const run of dead.runs) {
     for (let offset = Math.max(run.firstOffset, progress.offset); offset <= run.lastOffset; offset++) {
       if (offset >= originals.nextOffset) {
@@ -168,6 +171,10 @@ async function writePart(
       const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
+      if (letters.length === 0 && budget.pauseMs(progress.client) > 0) return true;
+      // The consumer has sent an error once, however many letters repeat it.
+      if (run.error !== error) chargedBytes += run.error?.length ?? 0;
+      error = run.error ?? error;
       chargedBytes += LETTER_BYTES + (originals.storedBytesEach ?? 0);
       if (compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
@@ -244,7 +251,8 @@ function lettersFor(
 
 function bytesOf({ key, value, headers = [] }: NewRecord): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + header.key.length + (header.value?.length ?? 0);
+  for (const header of headers)
+    bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
   return bytes;
 }
 
@@ -316,6 +324,28 @@ async function readOriginals(
     throw error;
   } finally {
     release();
+  }
+}
+
+/** Like `send`, but if the topic refuses a letter, the others are still written. Others' jobs may be among them. */
+async function sendOrSplit(...args: Parameters<typeof send>): Promise<number> {
+  const [dead, name, letters, compression, ports] = args;
+  try {
+    return await send(...args);
+  } catch (thrown) {
+    const { error, message } = toKafkaError(thrown);
+    if (!OF_CONTENT.includes(error)) throw thrown;
+    if (letters.length === 1) {
+      const record = `a record of ${dead.partition.name}`;
+      ports.warn(
+        'dead letters',
+        `share group ${dead.group.id} is archiving ${record} without dead-lettering it: ${message}`,
+      );
+      return 0;
+    }
+    let bytes = 0;
+    for (const letter of letters) bytes += await sendOrSplit(dead, name, [letter], compression, ports);
+    return bytes;
   }
 }
 

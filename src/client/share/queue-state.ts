@@ -1,14 +1,14 @@
 /** Collects a queue's state from its coordinator and its partition leaders. */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import type { describeShareGroupOffsetsResponse } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
-import { requestError } from '../errors.ts';
+import { errorOf, requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
 import { groupByLeader } from '../offsets.ts';
@@ -185,7 +185,10 @@ async function settingsOf(cluster: Cluster, name: string, count: typeof countDea
 /** A leader refuses to describe many more partitions at once. */
 const PARTITIONS_PER_REQUEST = 900;
 
-/** In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it. */
+/**
+ * In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it.
+ * @param asksStates for a copy of the queue. A leader that cannot respond at present then causes a retriable error.
+ */
 export async function deliveriesOf(
   cluster: Cluster,
   groupId: string,
@@ -198,17 +201,21 @@ export async function deliveriesOf(
     const body = { groups: [{ groupId, topics }], asksLeader: true, asksStates };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
-      for (const { partitionIndex: partition, startOffset, deliveries, states } of responses) {
+      for (const response of responses) {
+        const { partitionIndex: partition, startOffset, deliveries, states } = response;
         if (deliveries === null) cluster.forgetLeader(topic, partition);
         else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset, states });
+        const error = errorOf(response, `group ${groupId} in ${partitionName({ topic, partition })}`);
+        if (asksStates && error !== null && isRetriable(error.error)) throw error;
       }
     }
   };
-  const { byLeader } = await groupByLeader(cluster, partitions);
+  const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
+  if (asksStates) for (const error of leaderless.values()) throw error;
   await Promise.all(
     [...byLeader].map(async ([leader, led]) => {
       for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST)
-        await ask(leader, led.slice(at, at + PARTITIONS_PER_REQUEST)).catch(unknown);
+        await ask(leader, led.slice(at, at + PARTITIONS_PER_REQUEST)).catch(asksStates ? undefined : unknown);
     }),
   );
   return found;

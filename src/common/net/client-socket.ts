@@ -29,6 +29,8 @@ export interface ClientSocketOptions {
   /** The maximum response size. Receiving a larger response closes the connection. */
   readonly maxFrameBytes: number;
   readonly memory?: ReceivingMemory | undefined;
+  /** Called with each change in the size of the incomplete response. It may throw for an increase, to close the connection. */
+  readonly onBuffered?: ((bytes: number) => void) | undefined;
 }
 
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
@@ -80,7 +82,9 @@ interface Waiting {
 export class ClientSocket implements Receiver {
   readonly #socket: Socket;
   readonly #peer: string;
-  readonly #splitter: FrameSplitter;
+  #splitter: FrameSplitter;
+  readonly #onBuffered: ClientSocketOptions['onBuffered'];
+  #reportedBytes = 0;
   readonly #readBuffer: Buffer;
   /**
    * The buffer that the rest of a large frame is read into directly. It is set only while such a frame is being
@@ -92,7 +96,8 @@ export class ClientSocket implements Receiver {
   #failure: ConnectionError | undefined;
   #hasResponded = false;
 
-  private constructor(socket: Socket, peer: string, maxFrameBytes: number, memory: ReceivingMemory | undefined) {
+  private constructor(socket: Socket, peer: string, { maxFrameBytes, memory, onBuffered }: ClientSocketOptions) {
+    this.#onBuffered = onBuffered;
     this.#socket = socket;
     this.#peer = peer;
     this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
@@ -104,7 +109,7 @@ export class ClientSocket implements Receiver {
 
   /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
-    const { host, port, tls, clock, network, connectTimeoutMs, maxFrameBytes, memory } = options;
+    const { host, port, tls, clock, network, connectTimeoutMs, memory } = options;
     const peer = hostAndPort(host, port);
     return new Promise((resolve, reject) => {
       const timer = clock.after(connectTimeoutMs, () => {
@@ -124,7 +129,7 @@ export class ClientSocket implements Receiver {
       const onClose = (): void => onError(new Error('the connection was closed before it was established'));
       const onConnect = (): void => {
         settle();
-        client = new ClientSocket(socket, peer, maxFrameBytes, memory);
+        client = new ClientSocket(socket, peer, options);
         resolve(client);
       };
       const settle = (): void => {
@@ -196,6 +201,7 @@ export class ClientSocket implements Receiver {
         this.#hasResponded = true;
         waiting.resolve(frame);
       }
+      this.#report(this.#splitter.bufferedBytes);
     } catch (cause) {
       if (this.#hasResponded) {
         this.#end(new ConnectionError(`${this.#peer} sent an invalid response`, { cause }));
@@ -206,10 +212,19 @@ export class ClientSocket implements Receiver {
     }
   }
 
+  #report(bufferedBytes: number): void {
+    const change = bufferedBytes - this.#reportedBytes;
+    this.#reportedBytes = bufferedBytes;
+    this.#onBuffered?.(change);
+  }
+
   #end(failure: ConnectionError): void {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
     this.#socket.destroy();
+    // A pool may keep a closed connection, so drop its incomplete response.
+    this.#splitter = new FrameSplitter(0);
+    this.#report(0);
     for (const { reject } of this.#waiting.splice(0)) reject(failure);
     for (const callback of this.#closeCallbacks.splice(0)) callback(failure);
   }

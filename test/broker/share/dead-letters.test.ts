@@ -179,6 +179,42 @@ it("the pause for oversized dead letters applies to all of one user's groups, an
     expect(await groups()).toEqual(['victim', 'second']);
   }));
 
+/** Rejects the records up to `lastOffset` with an error message, as Samsa's workers do. */
+async function rejectWith(scene: Scene, lastOffset: number, errorMessage: string): Promise<void> {
+  const member = await scene.member();
+  await member.take({ maxRecords: lastOffset + 1 });
+  const acknowledgementBatches = [{ firstOffset: 0, lastOffset, acknowledgeTypes: [REJECT], errorMessage }];
+  const topics = [{ topicId: scene.topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }];
+  await member.acknowledge({}, { topics });
+}
+
+it.each([
+  ['is too large in UTF-8', { 'max.message.bytes': '100000' }, 'key', ['poison', 'job', 'job']],
+  ['has no key for a compacted topic', { 'cleanup.policy': 'compact' }, null, ['job', 'job']],
+])('a letter that %s does not take other letters with it', (_, configs, key, expected) =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, { ...ENABLED, ...configs });
+    const headers = Object.fromEntries(Array.from({ length: 10 }, (_, at) => [at + '€'.repeat(5000), '']));
+    await scene.send([{ key, value: 'poison', headers }, ...Array(2).fill({ key: 'key', value: 'job' })]);
+    await rejectWith(scene, 2, 'failed');
+    await scene.world.sleep(1000);
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(expected);
+  }),
+);
+
+it('letters that repeat a long error are paced, even without copies or compression', () =>
+  Scene.of({ group: GROUP }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(2000);
+    await rejectWith(scene, 1999, '€'.repeat(1000));
+    const { log } = scene.world.broker.replicas.get({ topic: DLQ, partition: 0 });
+    await scene.world.sleep(1000);
+    // The burst is 2 MB, and one batch may exceed it.
+    expect(log.logEndOffset * 3000).toBeLessThan(3_200_000);
+    await scene.world.sleep(60_000);
+    expect(log.logEndOffset).toBe(2000);
+  }));
+
 it('a new partition leader finishes writing the dead letters that the previous leader left unfinished', () =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);

@@ -19,6 +19,10 @@ export interface SourceContent {
   readonly topics: Readonly<Record<string, readonly Buffer[]>>;
   /** How many partitions each topic claims to have. Default: 1. */
   readonly partitions?: number;
+  /** How many brokers the source lists. The first `MAX_PORTS` have a port of their own. Default: 1. */
+  readonly brokers?: number;
+  /** Responses that lack their last byte, by the request's name. */
+  readonly unfinished?: Readonly<Record<string, Buffer>>;
   /** Replaces the responses to some requests, by the request's name. */
   readonly responses?: Readonly<Record<string, (request: never) => object>>;
   /** Replaces an encoded response, for example with a corrupted one. */
@@ -26,6 +30,7 @@ export interface SourceContent {
 }
 
 const MIB = 1024 ** 2;
+const MAX_PORTS = 20;
 const MAX_FETCH_VERSION = 12;
 const IDLE_FETCH_MS = 50;
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
@@ -66,6 +71,18 @@ function expandingMarker(): Buffer {
 }
 
 const legacy = (bytes: number) => buildLegacy([recordOf('k', bytes)], { magic: 1, compression: 'gzip' });
+
+/** The responses for a group with offsets in a topic's first `partitions`. */
+function groupWith(groupId: string, name: string, partitions: number) {
+  const topics = [
+    { name, partitions: times(partitions, (partitionIndex) => ({ partitionIndex, committedOffset: 0 })) },
+  ];
+  return {
+    ListGroupsRequest: () => ({ groups: [{ groupId }] }),
+    OffsetFetchRequest: ({ groups }: { groups: object[] }) =>
+      groups.length === 0 ? { topics } : { groups: groups.map((group) => ({ ...group, topics })) },
+  };
+}
 
 /** Each attack has the problem that the mirror must report, or null if it must copy everything. */
 export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly problem: RegExp | null }>> = {
@@ -112,6 +129,52 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
     },
     problem: /too many ACLs/,
   }),
+  'long principals for many topics': () => ({
+    topics: Object.fromEntries(times(100, (i) => [i === 0 ? 'data' : `t${i}`, []])),
+    responses: {
+      DescribeAclsRequest: () => {
+        const principals = times(900, (i) => `User:${i}`.padEnd(4000, 'x'));
+        const acls = principals.map((principal) => ({ principal, host: '*', operation: 3, permissionType: 3 }));
+        return { resources: [{ resourceType: 2, resourceName: '*', patternType: 3, acls }] };
+      },
+    },
+    problem: /too many ACLs/,
+  }),
+  'an enormous group ID': () => ({
+    topics: { data: [] },
+    responses: { ListGroupsRequest: () => ({ groups: [{ groupId: 'g'.repeat(32_000) }] }) },
+    problem: /groupId with 32000 characters/,
+  }),
+  'offsets of partitions that do not exist': () => ({
+    topics: { data: [buildBatch([recordOf('k', 1)])] },
+    responses: groupWith('g'.repeat(4000), 'data', 100_000),
+    problem: null,
+  }),
+  'many offsets for a long group ID': () => ({
+    topics: { data: [] },
+    partitions: 50,
+    responses: {
+      ...groupWith('', 'data', 50),
+      ListGroupsRequest: () => ({ groups: times(100, (i) => ({ groupId: `${i}`.padEnd(4000, 'g') })) }),
+    },
+    problem: /too many group offsets/,
+  }),
+  'too many brokers': () => ({
+    topics: { data: [] },
+    brokers: 10_000,
+    problem: /10000 brokers/,
+  }),
+  'too many groups': () => ({
+    topics: { data: [] },
+    responses: { ListGroupsRequest: () => ({ groups: times(60_000, (i) => ({ groupId: `${i}` })) }) },
+    problem: /60000 groups/,
+  }),
+  'unfinished responses from many brokers': () => ({
+    topics: { data: [] },
+    brokers: 20,
+    unfinished: { ListGroupsRequest: Buffer.alloc(60 * MIB) },
+    problem: /unfinished responses/,
+  }),
   'an enormous response': () => ({
     topics: { data: [buildBatch([recordOf('k', 1)])] },
     tamper: (frame, { name }) => (name === 'FetchResponse' ? Buffer.concat([frame, Buffer.alloc(65 * MIB)]) : frame),
@@ -119,10 +182,12 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
   }),
 };
 
-/** Starts a server on loopback that acts as a one-broker cluster without groups or ACLs. */
+/** Starts a server on loopback that acts as a cluster without groups or ACLs. */
 export async function startSource({
   topics,
   partitions: partitionCount = 1,
+  brokers = 1,
+  unfinished,
   responses,
   tamper = (frame) => frame,
 }: SourceContent) {
@@ -155,13 +220,14 @@ export async function startSource({
     }),
     MetadataRequest: (request: { topics: Named[] | null }) => ({
       clusterId: 'hostile',
-      brokers: [{ nodeId: 0, host: '127.0.0.1', port }],
+      brokers: times(brokers, (nodeId) => ({ nodeId, host: '127.0.0.1', port: ports[nodeId % ports.length] })),
       topics: (request.topics?.map(({ name }) => name) ?? [...logs.keys()]).map((name) =>
         logs.has(name)
           ? { name, partitions: times(partitionCount, (partitionIndex) => ({ partitionIndex, leaderId: 0 })) }
           : { name, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
       ),
     }),
+    FindCoordinatorRequest: () => ({ host: '127.0.0.1', port: ports[0] }),
     DescribeConfigsRequest: ({ resources }: { resources: object[] }) => ({ results: resources }),
     DescribeAclsRequest: () => ({ errorCode: ErrorCode.SECURITY_DISABLED }),
     ListOffsetsRequest: (request: { topics: (Named & { partitions: { timestamp: bigint }[] })[] }) => ({
@@ -187,6 +253,12 @@ export async function startSource({
   const serve = (socket: Socket, frame: Buffer): void => {
     const { apiKey, apiVersion } = peekRequest(frame);
     const { request, response } = apis.find((api) => api.request.apiKey === apiKey)!;
+    const start = unfinished?.[request.name];
+    if (start !== undefined) {
+      start.writeInt32BE(start.length - 3);
+      socket.write(start);
+      return;
+    }
     const { header, body } = decodeRequestHeader(frame, request);
     const decoded = codec(request, apiVersion).decode(body);
     const writer = new Writer();
@@ -201,7 +273,7 @@ export async function startSource({
     setTimeout(() => socket.resume().write(Buffer.concat([size, bytes])), isIdle ? IDLE_FETCH_MS : 0);
   };
   const sockets = new Set<Socket>();
-  const server = createServer((socket) => {
+  const accept = (socket: Socket): void => {
     let pending = Buffer.alloc(0);
     sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)));
     socket.on('data', (chunk: Buffer) => {
@@ -212,12 +284,13 @@ export async function startSource({
         pending = pending.subarray(end);
       }
     });
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = Object(server.address());
+  };
+  const servers = times(Math.min(brokers, MAX_PORTS), () => createServer(accept).listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports: number[] = servers.map((server) => Object(server.address()).port);
   const close = (): void => {
-    server.close();
+    for (const server of servers) server.close();
     for (const socket of sockets) socket.destroy();
   };
-  return { address: `127.0.0.1:${port}`, endOf, close };
+  return { address: `127.0.0.1:${ports[0]}`, endOf, close };
 }

@@ -18,6 +18,7 @@ import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
@@ -31,6 +32,7 @@ import { Producer } from '../../../src/client/producer.ts';
 import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
+import * as api from '../../support/apis.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import { AUTHORIZER, Sites } from './sites.ts';
 
@@ -585,7 +587,48 @@ it("a source's scheduler log cannot have any number of open transactions", async
   await expect(findPending(log, copies)).rejects.toThrow('over 10000 open transactions');
 });
 
-it("a backup waits for a queue's position while the leader of its partition is unavailable", async () => {
+it('a message that is cancelled before its transaction commits is not copied', async () => {
+  const key = Buffer.alloc(11);
+  const message = (value: Buffer | null, options: object) => buildBatch([{ timestamp: 0, key, value }], options);
+  const scheduled = message(Buffer.alloc(22), { producerId: 1, isTransactional: true });
+  const commit = buildEndTxnMarker({
+    type: 'commit',
+    producerId: 1,
+    producerEpoch: 0,
+    coordinatorEpoch: 0,
+    timestamp: 0,
+  });
+  const pendingIn = (...batches: Buffer[]) => {
+    const read = async function* () {
+      yield batches.map((each) => new BatchView(each));
+    };
+    return findPending({ read, isBeforeCut: () => true }, Object.assign(new Map(), { has: () => true }));
+  };
+  expect(await pendingIn(scheduled, commit)).toHaveLength(1);
+  expect(await pendingIn(scheduled, message(null, {}), commit)).toHaveLength(0);
+});
+
+it("a writer that uses the scheduler's producer ID with a higher epoch does not stop deliveries", async () => {
+  const world = new Sites(1);
+  const { cluster } = await world.open();
+  const schedule = async (): Promise<void> => {
+    await world.finish(new Producer(cluster).send('a', [{ value: 'a', partition: 0, delayMs: 100 }]));
+    await world.run(2000);
+  };
+  const place = { topic: 'a', partition: 0 };
+  await schedule();
+  const { producerId } = (await world.finish(fetchBatches(cluster, place, 0))).at(-1)!;
+  const records = buildBatch([EMPTY], { producerId, producerEpoch: 1, baseSequence: 0 });
+  const topicData = [{ name: 'a', partitionData: [{ index: 0, records }] }];
+  await world.finish((await world.finish(cluster.any())).send(api.produce, { acks: -1, topicData }, { maxVersion: 9 }));
+  await schedule();
+  expect(await world.metric('samsa_scheduler_delivered_total')).toBe(2);
+});
+
+it.each([
+  ['coordinator', false],
+  ['leader', true],
+])("a backup waits for a queue's position while the %s cannot report it", async (_, asksLeader) => {
   const { world, old, fresh } = await start();
   await world.createQueue(old);
   await world.finish(old.jobs.add('finished'));
@@ -595,9 +638,10 @@ it("a backup waits for a queue's position while the leader of its partition is u
   const send = link.send.bind(link);
   let failures = 0;
   vi.spyOn(link, 'send').mockImplementation(async (api, body, options) => {
-    if ((api as unknown) !== DESCRIBE_SHARE_GROUP_OFFSETS || failures > 0) return send(api, body, options);
+    const isAsked = (api as unknown) === DESCRIBE_SHARE_GROUP_OFFSETS && !!Object(body).asksLeader === asksLeader;
+    if (!isAsked || failures > 0) return send(api, body, options);
     failures++;
-    const failed = { startOffset: -1, errorCode: ErrorCode.LEADER_NOT_AVAILABLE };
+    const failed = { startOffset: -1, deliveries: null, errorCode: ErrorCode.LEADER_NOT_AVAILABLE };
     const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, ...failed }));
     return { groups: [{ groupId: 'jobs', errorCode: 0, topics: [{ topicName: 'jobs', partitions }] }] } as never;
   });

@@ -1,0 +1,99 @@
+/**
+ * The one place where a mirror's source turns bytes into objects, and so the place that limits them (ADR 0137). The rest
+ * of the mirror can then treat a source like any large cluster.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { decodeResponseInSteps } from '../../../protocol/frames.ts';
+import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import type { Decoded, Message } from '../../../protocol/schema/table.ts';
+import type { ResponseGuard } from '../../client/broker-connection.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+
+const MIB = 1024 ** 2;
+/** For the responses that have not arrived completely, on all connections together. */
+const MAX_BUFFERED_BYTES = 80 * MIB;
+/** For the responses of one round, except fetched records, which have budgets of their own. */
+const MAX_ROUND_BYTES = 64 * MIB;
+const MAX_ROUND_ENTRIES = 1_000_000;
+/** A response is processed in one step. */
+const MAX_RESPONSE_ENTRIES = 150_000;
+/** By field name. Each broker gets a connection, and the others are kept per connection or topic. */
+const MAX_LENGTHS: Readonly<Record<string, number>> = { brokers: 250, apiKeys: 300, configs: 1000, groups: 50_000 };
+/** By field name. Names are repeated in the keys of partitions, offsets and ACLs, but values are not. */
+const MAX_CHARS: Readonly<Record<string, number>> = {
+  ...{ name: 255, topic: 255, topicName: 255, host: 255 },
+  ...{ value: Number.POSITIVE_INFINITY, metadata: Number.POSITIVE_INFINITY, documentation: Number.POSITIVE_INFINITY },
+};
+/** This broker's limit for the names in requests. */
+const DEFAULT_MAX_CHARS = 4096;
+const MAX_ERROR_CHARS = 400;
+
+export class SourceGuard implements ResponseGuard {
+  readonly #scheduler: Scheduler;
+  /** A response is counted only once it is decoded, so they are decoded one at a time. */
+  readonly #decoding = new Mutex();
+  #bufferedBytes = 0;
+  #roundBytes = 0;
+  #roundEntries = 0;
+  #failure: KafkaError | undefined;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  /** Call it when nothing from earlier responses is kept. Once a round exceeds a limit, all its requests fail. */
+  startRound(): void {
+    [this.#roundBytes, this.#roundEntries, this.#failure] = [0, 0, undefined];
+  }
+
+  buffered(bytes: number): void {
+    this.#bufferedBytes += bytes;
+    if (bytes > 0 && this.#bufferedBytes > MAX_BUFFERED_BYTES)
+      this.#refuse(`more than ${MAX_BUFFERED_BYTES / MIB} MiB of unfinished responses`);
+  }
+
+  async decode<Res extends Message>(response: Res, version: number, frame: Buffer): Promise<Decoded<Res>> {
+    const isMetadata = response.name !== fetchResponse.name;
+    if (isMetadata) this.#roundBytes += frame.length;
+    if (this.#roundBytes > MAX_ROUND_BYTES)
+      this.#refuse(`more than ${MAX_ROUND_BYTES / MIB} MiB of metadata in one sync; mirror fewer topics`);
+    return this.#decoding.run(async () => {
+      if (this.#failure !== undefined) throw this.#failure;
+      const slices = this.#scheduler.slices().begin();
+      const body = await slices.run(decodeResponseInSteps(response, version, frame));
+      let entries = 0;
+      for (const _ of this.#check(body)) {
+        if (++entries > MAX_RESPONSE_ENTRIES)
+          this.#refuse(`more than ${MAX_RESPONSE_ENTRIES} entries in a ${response.name}`);
+        if (entries % 256 === 0 && slices.isOver) await slices.pause();
+      }
+      if (isMetadata) this.#roundEntries += entries;
+      if (this.#roundEntries > MAX_ROUND_ENTRIES)
+        this.#refuse(`more than ${MAX_ROUND_ENTRIES} entries in one sync; mirror fewer topics`);
+      return body;
+    });
+  }
+
+  /** Checks the lengths in a decoded struct, and shortens its error message. Yields once for each struct. */
+  *#check(struct: object): Generator<undefined, void> {
+    yield;
+    for (const [field, value] of Object.entries(struct)) {
+      if (typeof value === 'string') {
+        if (field === 'errorMessage') Object.assign(struct, { errorMessage: value.slice(0, MAX_ERROR_CHARS) });
+        else if (value.length > (MAX_CHARS[field] ?? DEFAULT_MAX_CHARS))
+          this.#refuse(`a ${field} with ${value.length} characters`);
+      } else if (Array.isArray(value)) {
+        if (value.length > (MAX_LENGTHS[field] ?? value.length)) this.#refuse(`${value.length} ${field}`);
+        if (typeof value[0] === 'object') for (const each of value) yield* this.#check(each);
+      } else if (value !== null && typeof value === 'object' && !ArrayBuffer.isView(value)) {
+        yield* this.#check(value);
+      }
+    }
+  }
+
+  #refuse(what: string): never {
+    this.#failure ??= new KafkaError('POLICY_VIOLATION', `the source has sent ${what}`);
+    throw this.#failure;
+  }
+}
