@@ -4,7 +4,6 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
-import { collect } from './node-options.ts';
 
 // The time at which the command started. Measurements from this point include Node.js's own startup time, but not
 // anything else that ran earlier in the same process. Bun and Deno do not provide `performance.nodeTiming`.
@@ -12,7 +11,7 @@ const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete
 // Read the parent process ID as early as possible, because it changes if the parent exits.
 const parentAtStart = process.ppid;
 const { Command, InvalidArgumentError, Option } = await import('commander');
-const { DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
+const { collect, DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
 
 const COMPLETION_COMMANDS = ['completion', 'complete'];
 
