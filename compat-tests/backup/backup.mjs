@@ -57,13 +57,18 @@ async function run(source, url) {
       const load = transact(producer, committed, stop.signal);
       load.catch(() => {});
       try {
+        let warnings;
         for (let round = 0; round < 3; round++) {
-          // Without a lag, compaction can remove a key's last record before it is copied (docs/backup.md). The first two
-          // backups run without one, because the third replaces their last records.
-          if (round === 2) await samsa(broker, 'topic', 'alter', 'state', '-c', 'min.compaction.lag.ms=3600000');
           const wanted = committed.length + 5;
           await Promise.race([load, until('more transactions', () => committed.length >= wanted, 120_000)]);
           completeBeforeLast = committed.length;
+          ({ warnings } = JSON.parse(await samsa(broker, 'backup', '--to', url, '--json')));
+        }
+        // A backup that does not warn must be exact. On a slow machine, compaction can outrun all its passes, and then the
+        // advice in the warning must help.
+        if (warnings.some((warning) => warning.startsWith('keys of state '))) {
+          console.log('# compaction outran the backup');
+          await samsa(broker, 'topic', 'alter', 'state', '-c', 'min.compaction.lag.ms=3600000');
           await samsa(broker, 'backup', '--to', url);
         }
       } finally {

@@ -92,11 +92,15 @@ interface Job extends LogRange {
   readonly cutOffset: number;
   /** The part of the log that has been archived so far. */
   log: ArchivedLog;
+  /** Whether offsets were missing in what this pass has copied. */
+  hasGaps?: boolean;
 }
 
 const SEGMENT_BYTES = 32 * 1024 ** 2;
 const CHECKPOINT_INTERVAL_MS = 5000;
 const PARALLEL_CHECKS = 16;
+/** Each pass copies only what was written during the one before, so the second usually outruns compaction. */
+const MAX_PASSES = 4;
 
 const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
 
@@ -108,8 +112,32 @@ const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
 const NEVER_BACKED_UP =
   'open transactions, broker configs, passwords, delegation tokens, transactional IDs and the settings of queues that have never run are never backed up, nor is anything that ACLs hide from this user';
 
+/** What the passes of one backup have done so far. */
+interface Passes {
+  readonly account: Account;
+  /** By topic ID. */
+  readonly newOffsets: Map<string, number>;
+  copiedBytes: number;
+  count: number;
+  checkpoint?: Checkpoint;
+}
+
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
-  const account = new Account();
+  const passes: Passes = { account: new Account(), newOffsets: new Map(), copiedBytes: 0, count: 0 };
+  for (;;) {
+    const result = await takePass(cluster, store, options, passes);
+    if (result !== undefined) return result;
+  }
+}
+
+/** Chooses a cut and copies everything up to it. Returns undefined if another pass must continue from there. */
+async function takePass(
+  cluster: Cluster,
+  store: Store,
+  options: BackupOptions,
+  passes: Passes,
+): Promise<BackupResult | undefined> {
+  const { account, newOffsets } = passes;
   const { warn, omit } = account;
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
@@ -138,14 +166,12 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   );
 
   const isFull = options.full === true;
-  const found = await archive.readCheckpoint();
+  const found = passes.checkpoint ?? (await archive.readCheckpoint());
   const isResumed = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
   const checkpoint = isResumed ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
   await findArchivedLogs(cluster, archive, jobs, { previous, checkpoint, timeMs }, warn);
-  const newOffsets = new Map<Topic, number>();
-  for (const { definition, endOffset, log } of jobs) {
-    newOffsets.set(definition, (newOffsets.get(definition) ?? 0) + endOffset - log.endOffset);
-  }
+  for (const { topicId, endOffset, log } of jobs)
+    newOffsets.set(topicId, (newOffsets.get(topicId) ?? 0) + endOffset - log.endOffset);
   const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
   const archivedTopics = (included: readonly Topic[]) => {
     const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
@@ -164,7 +190,11 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
       previousId,
       topics: included
         .filter(({ role }) => role === 'data')
-        .map((topic) => ({ topic: topic.name, partitions: topic.partitions, newOffsets: newOffsets.get(topic) ?? 0 })),
+        .map((topic) => ({
+          topic: topic.name,
+          partitions: topic.partitions,
+          newOffsets: newOffsets.get(topic.topicId) ?? 0,
+        })),
       groups: new Set(state.offsets.map(({ group }) => group)).size,
       acls: state.acls.length,
       delayedMessages: hasScheduler(included) ? pending : 0,
@@ -187,7 +217,21 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
       omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
   }
   const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
-  reportCompaction(included, cluster.ports.clock.now() - cutAfterMs, account);
+  passes.copiedBytes += copiedBytes;
+  const exposed = await exposedToCompaction(
+    cluster,
+    jobs.filter((job) => topicIds.has(job.topicId) && !unreadable.has(job.definition)),
+  );
+  if (exposed.size > 0 && ++passes.count < MAX_PASSES) {
+    passes.checkpoint = { ...checkpoint, logs: Object.fromEntries(jobs.map((job) => [partitionKey(job), job.log])) };
+    return undefined;
+  }
+  if (exposed.size > 0) {
+    omit(
+      `keys of ${someOf(exposed)} may be stale or missing in this backup, because compaction kept removing records before ` +
+        'they were copied. Set min.compaction.lag.ms to more than a backup takes, and back up again',
+    );
+  }
   const delayedMessages = hasScheduler(included) ? 0 : pending;
   const backup = {
     id: backupId(timeMs),
@@ -202,7 +246,12 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', warn, () =>
     recordBackup(cluster, timeMs),
   );
-  return { id: backup.id, ...summary(included), copiedBytes, totalBytes: totalBytes(segmentsOf(backup).values()) };
+  return {
+    id: backup.id,
+    ...summary(included),
+    copiedBytes: passes.copiedBytes,
+    totalBytes: totalBytes(segmentsOf(backup).values()),
+  };
 }
 
 /** Rejects unless the location is empty or has only backups of this cluster. */
@@ -324,19 +373,16 @@ async function reportUnselected(cluster: Cluster, names: readonly string[], stat
 }
 
 /**
- * Compaction can remove a key's last record below the cut offset before it is copied, if the key was written again. The
- * protocol does not show whether that happened.
+ * Returns the topics in which compaction may have removed a key's last record below the cut before it was copied. That
+ * takes a gap in what this pass copied, and a newer record above the cut. Gaps that earlier passes and backups met are
+ * harmless, because the records that caused them are below this pass's cut.
  */
-function reportCompaction(topics: readonly Topic[], durationMs: number, account: Account): void {
-  const exposed = topics.filter(
-    ({ role, configs }) =>
-      role === 'data' && isCompacted(configs) && Number(configs['min.compaction.lag.ms'] ?? 0) <= durationMs,
+async function exposedToCompaction(cluster: Cluster, jobs: readonly Job[]): Promise<Set<string>> {
+  const suspects = jobs.filter(
+    ({ hasGaps, definition: { role, configs } }) => hasGaps && role !== 'history' && isCompacted(configs),
   );
-  if (exposed.length === 0) return;
-  account.note(
-    `keys of ${someOf(exposed.map(({ name }) => name))} that were written during this backup may be stale or missing in it, ` +
-      'if compaction ran. To prevent that, set min.compaction.lag.ms to more than a backup takes',
-  );
+  const ends = await listOffsets(cluster, suspects, LATEST_TIMESTAMP);
+  return new Set(suspects.filter((job) => ends.get(partitionName(job))! > job.cutOffset).map(({ topic }) => topic));
 }
 
 /** If the scheduler is unavailable, this only warns, so that the backup can proceed. */
@@ -473,6 +519,9 @@ async function copyLogs(
             signal,
             advance,
             onSegment,
+            onGap: () => {
+              job.hasGaps = true;
+            },
             rewrite,
           });
         } catch (failure) {

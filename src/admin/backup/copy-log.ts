@@ -27,6 +27,8 @@ export interface CopyPorts {
   readonly advance: Advance;
   /** Called after each segment is uploaded, with the part of the log that has been archived so far. */
   readonly onSegment: (log: ArchivedLog) => void;
+  /** Called if some of the copied offsets have no record. */
+  readonly onGap: () => void;
   /** Changes a batch before it is archived, but not its offsets. */
   readonly rewrite?: ((batch: BatchView) => BatchView) | undefined;
 }
@@ -96,12 +98,15 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       if (end >= 0 && end < from) throw truncated();
     }
     const before = bytes;
+    let count = 0;
     for (const batch of batches.filter(({ baseOffset }) => baseOffset < range.endOffset)) {
       parts.push((ports.rewrite?.(batch) ?? batch).bytes());
       bytes += parts.at(-1)!.length;
+      count += batch.count;
       leaderEpoch = batch.partitionLeaderEpoch;
     }
     offset = Math.min(batches.at(-1)!.nextOffset, range.endOffset);
+    if (count < offset - from) ports.onGap();
     advance(offset - from, bytes - before);
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
     const content = { startOffset: log.endOffset, nextOffset: offset, bytes: Buffer.concat(parts, bytes) };

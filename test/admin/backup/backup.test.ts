@@ -147,16 +147,6 @@ test('a restore to a time at which a backup was reading its offsets is exact, or
   expect(await read('exact')).toEqual(['0:0:v-10', '0:1:v40']);
 });
 
-test('a backup names the topics that compaction can change while they are copied', async () => {
-  const { json } = await startNode({ topics: { orders: 1 } });
-  await json('topic', 'create', 'exposed', '-c', 'cleanup.policy=compact');
-  await json('topic', 'create', 'safe', '-c', 'cleanup.policy=compact', '-c', 'min.compaction.lag.ms=3600000');
-  const { notCopied } = await json('backup', '--to', temporaryDirectory());
-  expect(notCopied.filter((line: string) => line.includes('compaction'))).toEqual([
-    expect.stringMatching(/^keys of exposed that .* set min\.compaction\.lag\.ms/),
-  ]);
-});
-
 test('verify, restore and prune report a damaged or missing backup object without modifying anything', async () => {
   const { broker, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();

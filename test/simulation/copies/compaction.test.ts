@@ -1,9 +1,11 @@
 /** What a restore does when compaction or a deletion has changed the history that it reads. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { records } from '../../../protocol/records/batch.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
@@ -66,6 +68,37 @@ it('a group keeps its position if its commits are compacted while the backup is 
   await world.finish(backup);
   await world.restore(fresh);
   expect(await offsetsIn(fresh)).toEqual([100]);
+});
+
+it.each([
+  ['copies a key that is overwritten and compacted before it is copied', 1, []],
+  [
+    'warns if that happens in every pass',
+    Number.POSITIVE_INFINITY,
+    [expect.stringMatching(/^keys of orders may be stale/)],
+  ],
+])('a backup %s', async (_, slowPasses, warnings) => {
+  const { world, old, fresh } = await start({ 'cleanup.policy': 'compact' });
+  const producer = new Producer(old.cluster);
+  const write = () => producer.send('orders', [{ key: 'a', value: 'v' }]);
+  await world.finish(write());
+  let passes = 0;
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(async function (this: Cluster, ...args) {
+    const isCopy = (args[2] as unknown) === FETCH && args[1][0]?.topic === 'orders';
+    for (let round = isCopy && passes++ < slowPasses ? 4 : 0; round > 0; round--) {
+      await world.sleep(7000);
+      await write();
+    }
+    return toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect((await world.backUp(old)).warnings).toEqual(warnings);
+  spy.mockRestore();
+  if (warnings.length > 0) return;
+  await world.restore(fresh);
+  const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+  expect(batches.flatMap((batch) => [...records(batch)]).at(-1)).toMatchObject({ offset: 4, key: Buffer.from('a') });
 });
 
 it.each([true, false])('a restore to a time warns if the commits of that time are gone (%s)', async (isCompacted) => {
