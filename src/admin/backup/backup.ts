@@ -101,6 +101,7 @@ const CHECKPOINT_INTERVAL_MS = 5000;
 const PARALLEL_CHECKS = 16;
 /** Each pass copies only what was written during the one before, so the second usually outruns compaction. */
 const MAX_PASSES = 4;
+const MAX_CLOCK_SKEW_MS = 60_000;
 
 const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
 
@@ -164,6 +165,11 @@ async function takePass(
     Math.floor(cluster.ports.clock.now()),
     previousId === null ? 0 : backupTimeMs(previousId) + 1,
   );
+
+  if (timeMs > cluster.ports.clock.now() + MAX_CLOCK_SKEW_MS)
+    warn(
+      `backup ${previousId} is dated in the future, and so is this one. Check the clock, because --at relies on these dates`,
+    );
 
   const isFull = options.full === true;
   const found = passes.checkpoint ?? (await archive.readCheckpoint());

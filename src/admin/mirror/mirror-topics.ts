@@ -26,7 +26,7 @@ import { sendMirrorOperation } from './partition-writer.ts';
  * another cluster.
  */
 const CLUSTER_SPECIFIC =
-  /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|local\.retention\.)/;
+  /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|internal\.|local\.retention\.)/;
 
 export const CLUSTER_SPECIFIC_NOTE = 'replication, min.insync.replicas and tiering follow the defaults of this cluster';
 /** The number of gaps that a topic's config lists. */

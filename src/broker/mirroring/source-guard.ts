@@ -22,8 +22,13 @@ const MAX_RESPONSE_ENTRIES = 150_000;
 const MAX_LENGTHS: Readonly<Record<string, number>> = { brokers: 250, apiKeys: 300, configs: 1000, groups: 50_000 };
 /** By field name. Names are repeated in the keys of partitions, offsets and ACLs, but values are not. */
 const MAX_CHARS: Readonly<Record<string, number>> = {
-  ...{ name: 255, topic: 255, topicName: 255, host: 255 },
-  ...{ value: Number.POSITIVE_INFINITY, metadata: Number.POSITIVE_INFINITY, documentation: Number.POSITIVE_INFINITY },
+  name: 255,
+  topic: 255,
+  topicName: 255,
+  host: 255,
+  value: Number.POSITIVE_INFINITY,
+  metadata: Number.POSITIVE_INFINITY,
+  documentation: Number.POSITIVE_INFINITY,
 };
 /** This broker's limit for the names in requests. */
 const DEFAULT_MAX_CHARS = 4096;

@@ -64,6 +64,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   let start = 0;
   let count = 0;
   let objects = 0;
+  let isWhole = true;
   const isPlain = stored.compression === 'none';
   while (cursor.next()) {
     const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
@@ -71,7 +72,9 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
     } else if (count > 0 && (excess !== undefined || isFull)) {
-      lastOffsetDelta = cursor.offsetDelta - 1;
+      // Always advance, even in a mirrored batch whose offsets do not increase.
+      lastOffsetDelta = Math.max(cursor.offsetDelta - 1, fromDelta, 0);
+      isWhole = false;
       break;
     } else if (excess !== undefined) {
       const offset = batch.baseOffset + cursor.offsetDelta;
@@ -84,7 +87,6 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
       objects += cursor.objects;
     }
   }
-  const isWhole = lastOffsetDelta === batch.lastOffsetDelta;
   if (isPlain && isWhole && start === 0) return batch === stored ? input.records : batch.bytes();
   const made = withCodec(batch, 'none', body.subarray(start, isWhole ? body.length : cursor.start));
   made.writeInt32BE(count, COUNT);

@@ -53,6 +53,9 @@ export interface Manifest {
 const CHUNK_BYTES = 4 * 1024 ** 2;
 /** The maximum size of a manifest's list of chunk sizes. It matches the limit in Aiven's plugin. */
 const MAX_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
+/** The plugin recommends chunks of 4 MiB. These limits keep a small, forged manifest from taking much memory. */
+const MAX_CHUNKS = 200_000;
+const MAX_CHUNK_BYTES = 128 * 1024 ** 2;
 
 export function folderOf({ topic, topicId, partition }: TopicIdPartition): string {
   return `${topic}-${topicId}/${partition}/`;
@@ -121,6 +124,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
     }
     if (compression !== true) return { indexes, compressed: undefined };
     const chunkBytes = count(chunkIndex.originalChunkSize);
+    if (chunkBytes > MAX_CHUNK_BYTES) throw new Error(`its chunks exceed ${MAX_CHUNK_BYTES} bytes`);
     const positions = [0];
     for (const size of chunkSizes(chunkIndex.transformedChunks)) positions.push(positions.at(-1)! + size);
     if (positions.length - 1 !== Math.ceil(count(chunkIndex.originalFileSize) / chunkBytes)) {
@@ -184,6 +188,7 @@ function count(value: unknown): number {
 function chunkSizes(text: string): number[] {
   const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MAX_CHUNK_LIST_BYTES });
   const chunks = bytes.readInt32BE(0);
+  if (chunks > MAX_CHUNKS) throw new Error(`it has more than ${MAX_CHUNKS} chunks`);
   const sizes: number[] = [];
   for (let chunk = 0; chunk < chunks - 1; chunk++) {
     const width = bytes.readUInt8(8);

@@ -89,6 +89,13 @@ describe('an excerpt of a compressed batch', () => {
     expect(await read(sent, 6, 9)).toEqual({ offsets: [], nextOffset: 10 });
   });
 
+  it('advances even if the offsets of a copied batch do not increase', async () => {
+    const sent = buildBatch(Array(3).fill({ timestamp: NOW, key: null, value: null, offsetDelta: 0 }), {
+      compression: 'lz4',
+    });
+    expect((await read(sent, 0, 1)).nextOffset).toBe(1);
+  });
+
   it('contains no more bytes than requested, but at least one record', async () => {
     expect(await read(compressed(300 * KIB), 2, 100)).toEqual({ offsets: [2, 3, 4], nextOffset: 5 });
     expect(await read(compressed(300 * KIB), 2, 100, 1)).toEqual({ offsets: [2], nextOffset: 3 });
