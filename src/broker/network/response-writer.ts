@@ -12,10 +12,10 @@ import type { Socket } from '../../common/platform/network/network.ts';
 import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
 /**
- * The maximum number of bytes sent from files on one connection in one event loop turn. A higher limit does not
- * increase throughput, and it delays small responses.
+ * The maximum number of bytes sent from files on one connection in one event loop turn. It is what consumers fetch
+ * per partition by default, so that one system call sends it. A higher limit would delay small responses.
  */
-const TURN_BYTES = 512 * 1024;
+const TURN_BYTES = 1024 * 1024;
 /**
  * The maximum number of bytes sent from an in-memory buffer in one event loop turn. The kernel has to copy these bytes,
  * which takes 1.4 ms for 4 MB.

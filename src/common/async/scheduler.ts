@@ -19,8 +19,8 @@ export const TURN_MS = 0.5;
 const PARTS_PER_TURN = {
   /** Time slices of large requests, and requests from a connection that has a backlog. Each item takes `TURN_MS`. */
   long: 1,
-  /** Chunks of large responses, read from a file (ADR 0030) or from memory. Each chunk takes about 0.1 ms. */
-  files: 4,
+  /** Chunks of large responses, read from a file (ADR 0030) or from memory. Each chunk takes up to 0.2 ms. */
+  files: 2,
   /**
    * Responses to the members of a group, which all become ready to send at once when a rebalance completes. Each takes
    * about 50 µs.

@@ -208,7 +208,7 @@ describe('responses sent from files', () => {
     expect(taken.size).toBe(0);
   });
 
-  test('are limited to 512 KB per connection and 2 MB in total per event loop iteration', async ({ skip }) => {
+  test('are limited to 1 MB per connection and 2 MB in total per event loop iteration', async ({ skip }) => {
     skip(isWindows, 'a socket has no descriptor to send a file to');
     const { client, socket } = await connection();
     onTestFinished(() => void client.socket.destroy());
@@ -221,13 +221,15 @@ describe('responses sent from files', () => {
         sentKb[index]! += bytes / KB;
         return bytes;
       };
-      const region: FileRegion = { length: 1024 * KB, fill: () => undefined, sendTo };
+      const region: FileRegion = { length: 2048 * KB, fill: () => undefined, sendTo };
       new ResponseWriter(socket, new BufferPool(), scheduler, { drained: vi.fn(), broke: vi.fn() }).write([region]);
     }
     for (const expected of [
-      [512, 512, 512, 512, 0],
-      [1024, 1024, 1024, 512, 512],
-      [1024, 1024, 1024, 1024, 1024],
+      [1024, 1024, 0, 0, 0],
+      [1024, 1024, 1024, 1024, 0],
+      [2048, 1024, 1024, 1024, 1024],
+      [2048, 2048, 2048, 1024, 1024],
+      [2048, 2048, 2048, 2048, 2048],
     ]) {
       await new Promise(setImmediate);
       expect(sentKb).toEqual(expected);
