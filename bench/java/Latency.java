@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import java.nio.ByteBuffer;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -14,16 +15,15 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * End to end with Kafka's own client: records of 100 bytes at a steady rate, each sent at once (linger.ms=0, acks=all),
- * read by a consumer in the same JVM, so that one clock measures. Latency is from send() to the return of the poll that
- * gave the record. The consumer reads everything; a record that is missing ends the program.
+ * End-to-end latency with Kafka's own client. A producer sends records at a steady rate with acks=all and without keys,
+ * and a consumer in the same JVM reads them, so that one clock measures. Latency runs from when a record was due
+ * to the return of the poll that delivered it, so a stall also counts for the records that it kept from being sent. A
+ * missing record ends the program.
  *
- * One JVM does all runs, against whichever broker, so that its compiler favours none: each line of its input is a run,
- * BOOTSTRAP TOPIC RATE WARMUP_SECONDS SECONDS, and each is answered with a line of JSON.
+ * One JVM does all runs, against whichever broker, so that its compiler favours none. Each line of input is a run,
+ * BOOTSTRAP TOPIC PARTITIONS RATE RECORD_BYTES LINGER_MS WARMUP_SECONDS SECONDS, and each result is a line of JSON.
  */
 public class Latency {
-    private static final int RECORD_BYTES = 100;
-
     public static void main(String[] none) throws Exception {
         BufferedReader runs = new BufferedReader(new InputStreamReader(System.in));
         for (String line = runs.readLine(); line != null; line = runs.readLine()) run(line.split(" "));
@@ -32,18 +32,20 @@ public class Latency {
     private static void run(String[] args) throws Exception {
         String bootstrap = args[0];
         String topic = args[1];
-        int rate = Integer.parseInt(args[2]);
-        int warmup = (int) (Double.parseDouble(args[3]) * rate);
-        int count = warmup + (int) (Double.parseDouble(args[4]) * rate);
+        int partitions = Integer.parseInt(args[2]);
+        int rate = Integer.parseInt(args[3]);
+        int recordBytes = Integer.parseInt(args[4]);
+        int warmup = (int) (Double.parseDouble(args[6]) * rate);
+        int count = warmup + (int) (Double.parseDouble(args[7]) * rate);
 
         long[] latencies = new long[count];
-        Thread consumer = new Thread(() -> consume(bootstrap, topic, latencies));
+        Thread consumer = new Thread(() -> consume(bootstrap, topic, partitions, latencies));
         consumer.start();
 
         Properties config = new Properties();
         config.put("bootstrap.servers", bootstrap);
         config.put("acks", "all");
-        config.put("linger.ms", "0");
+        config.put("linger.ms", args[5]);
         try (KafkaProducer<byte[], byte[]> producer =
                 new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer())) {
             producer.partitionsFor(topic);
@@ -51,9 +53,9 @@ public class Latency {
             for (int i = 0; i < count; i++) {
                 long dueAt = startedAt + i * 1_000_000_000L / rate;
                 for (long left = dueAt - System.nanoTime(); left > 0; left = dueAt - System.nanoTime()) LockSupport.parkNanos(left);
-                byte[] value = new byte[RECORD_BYTES];
-                ByteBuffer.wrap(value).putLong(System.nanoTime());
-                producer.send(new ProducerRecord<>(topic, 0, null, value), (metadata, error) -> {
+                byte[] value = new byte[recordBytes];
+                ByteBuffer.wrap(value).putLong(dueAt).putInt(i);
+                producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> {
                     if (error != null) fail(error);
                 });
             }
@@ -67,22 +69,26 @@ public class Latency {
             counted.length, at(counted, 0.5), at(counted, 0.95), at(counted, 0.99), at(counted, 0.999));
     }
 
-    private static void consume(String bootstrap, String topic, long[] latencies) {
+    private static void consume(String bootstrap, String topic, int partitions, long[] latencies) {
         Properties config = new Properties();
         config.put("bootstrap.servers", bootstrap);
         try (KafkaConsumer<byte[], byte[]> consumer =
                 new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-            TopicPartition partition = new TopicPartition(topic, 0);
-            consumer.assign(List.of(partition));
-            consumer.seekToBeginning(List.of(partition));
+            List<TopicPartition> all = IntStream.range(0, partitions).mapToObj(at -> new TopicPartition(topic, at)).toList();
+            consumer.assign(all);
+            consumer.seekToBeginning(all);
+            long[] next = new long[partitions];
             int read = 0;
             long lastAt = System.nanoTime();
             while (read < latencies.length) {
                 var records = consumer.poll(Duration.ofSeconds(1));
                 long now = System.nanoTime();
                 for (var record : records) {
-                    if (record.offset() != read) throw new IllegalStateException("offset " + record.offset() + " came instead of " + read);
-                    latencies[read++] = now - ByteBuffer.wrap(record.value()).getLong();
+                    long offset = next[record.partition()]++;
+                    if (record.offset() != offset) throw new IllegalStateException("offset " + record.offset() + " came instead of " + offset);
+                    ByteBuffer value = ByteBuffer.wrap(record.value());
+                    latencies[value.getInt(Long.BYTES)] = now - value.getLong(0);
+                    read++;
                 }
                 if (!records.isEmpty()) lastAt = now;
                 if (now - lastAt > 20_000_000_000L) throw new IllegalStateException("nothing came for 20 s after " + read + " records");

@@ -1,8 +1,7 @@
 /**
  * Four consumers repeatedly read one partition from the beginning. The log is 30 times the size of Samsa's own cache.
  */
-import { tmpdir } from 'node:os';
-import { startBroker } from '../support/brokers.mjs';
+import { startOnDisk } from '../support/brokers.mjs';
 import { batchOf } from '../support/frames.mjs';
 import { figuresOf, runLoads } from '../support/load.mjs';
 
@@ -14,7 +13,7 @@ export default {
   title: 'raw loader, 4 consumers, 1 MB fetches of a 2 GB log in the page cache, 64 KB batches of 1 KB records',
   async start(name, where) {
     // Uses a regular file system, because `sendfile` behaves differently on tmpfs.
-    const broker = await startBroker(name, { ...where, folder: tmpdir() });
+    const broker = await startOnDisk(name, where);
     const topic = await broker.topics.create(1);
     const { batch } = batchOf({ recordBytes: 1024, batchBytes: 65536 });
     for (let bytes = 0; bytes < LOG_BYTES; bytes += IN_FLIGHT * batch.length) {

@@ -1,9 +1,8 @@
 /**
  * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. This is the only
- * scenario that measures disk performance.
+ * scenario that measures flushes.
  */
-import { tmpdir } from 'node:os';
-import { startBroker } from '../support/brokers.mjs';
+import { startOnDisk } from '../support/brokers.mjs';
 import { produceScenario } from '../support/produce.mjs';
 
 export default {
@@ -19,6 +18,6 @@ export default {
   alsoAgainst: ['unflushed'],
   start(name, where) {
     const isDurable = name === 'samsa' || name.includes('/');
-    return startBroker(name, { ...where, folder: tmpdir() }, isDurable ? ['log.flush.interval.messages=1'] : []);
+    return startOnDisk(name, where, isDurable ? ['log.flush.interval.messages=1'] : []);
   },
 };

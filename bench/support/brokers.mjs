@@ -1,8 +1,10 @@
 /** The brokers under comparison. Each is a separate process, with its data on the same kind of file system. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
+import { tlsListener } from '../../compat-tests/support/tls.mjs';
 import { Topics } from './topics.mjs';
 
 /** These settings make the broker remove deleted segments promptly, which frees their memory before the next run. */
@@ -31,11 +33,12 @@ export function killBrokers() {
  * Starts a broker. Returns `{ name, pid, address, readyMs, topics, stop }`.
  * @param folder the parent of the new data directory
  * @param profile where Samsa writes its CPU profile on shutdown
+ * @param tls the result of `tlsListener`, to add a TLS listener
  * @param more additional settings
  */
-export async function startBroker(name, { folder, profile }, more = []) {
+export async function startBroker(name, { folder, profile, tls }, more = []) {
   const entry = { killing: new AbortController(), folder: mkdtempSync(join(folder, 'samsa-bench-')) };
-  const where = { folder: entry.folder, profile, signal: entry.killing.signal };
+  const where = { folder: entry.folder, profile, tls, signal: entry.killing.signal };
   const forget = () => {
     running.delete(entry);
     remove(entry.folder);
@@ -51,6 +54,25 @@ export async function startBroker(name, { folder, profile }, more = []) {
   }
 }
 
+/** Like `startBroker`, with the data in the temporary directory instead of in memory. */
+export function startOnDisk(name, where, more) {
+  return startBroker(name, { ...where, folder: tmpdir() }, more);
+}
+
+/** Like `startOnDisk`. The broker also has `clientSettings`, with which a Java client connects over TLS. */
+export async function startWithTls(name, where) {
+  const tls = await tlsListener();
+  const broker = await startOnDisk(name, { ...where, tls });
+  const { COMPAT_TLS_KEYSTORE: keystore, COMPAT_TLS_TRUSTSTORE: truststore } = tls.environment;
+  const clientSettings = [
+    'security.protocol=SSL',
+    'ssl.endpoint.identification.algorithm=',
+    ...['ssl.keystore.type=PEM', `ssl.keystore.location=${keystore}`],
+    ...['ssl.truststore.type=PEM', `ssl.truststore.location=${truststore}`],
+  ];
+  return { ...broker, address: tls.address, clientSettings, stop: () => broker.stop().finally(tls.remove) };
+}
+
 /** Removes a directory, retrying if necessary, because a broker that was just killed may still create a file in it. */
 function remove(folder) {
   const pause = new Int32Array(new SharedArrayBuffer(4));
@@ -63,12 +85,13 @@ function remove(folder) {
   }
 }
 
-async function startWithTopics(name, { folder, profile, signal }, settings) {
+async function startWithTopics(name, { folder, profile, tls, signal }, settings) {
   const nodeArgs = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
-  const broker =
+  const [start, how] =
     name === 'kafka'
-      ? await startKafka({ under: folder, settings, java: kafkaHeap, signal })
-      : await startSamsa({ under: folder, settings, nodeArgs, signal, ...(isCheckout(name) && { checkout: name }) });
+      ? [startKafka, { java: kafkaHeap, ...tls?.forKafka }]
+      : [startSamsa, { nodeArgs, ...(isCheckout(name) && { checkout: name }), ...tls?.how }];
+  const broker = await start({ ...how, under: folder, settings: [...settings, ...(how.settings ?? [])], signal });
   const topics = await Topics.connect(broker.address);
   return {
     ...broker,

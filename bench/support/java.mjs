@@ -8,20 +8,20 @@ import { cpuSeconds, residentMb } from './proc.mjs';
 
 /** The warm-up period at the start of each run. It is not measured, because the run's topic and connections are new. */
 const LATENCY_WARMUP_SECONDS = 2;
-const LATENCY_SECONDS = 5;
 /**
  * The JVM compiles a method only after many calls, in both broker and client. At 1,000 requests per second, Apache
  * Kafka's p50 fell from 6 ms to 1.1 ms in the first 36 s, and to 0.4-0.6 ms after that.
  */
 const LATENCY_BROKER_WARMUP_SECONDS = 45;
 
-/** End-to-end latency of single records at `rate` per second, measured by bench/java/Latency.java. */
-export function javaLatencyScenario({ title, rate }) {
+/** End-to-end latency at `rate` records per second, measured by bench/java/Latency.java for `seconds` in each run. */
+export function javaLatencyScenario({ title, partitions, rate, recordBytes, lingerMs, seconds: measuredSeconds }) {
   let client;
   const run = async (broker, ...seconds) => {
     client ??= new MeasuringClient('Latency');
-    const topic = await broker.topics.create(1);
-    const watched = await watch(broker, () => client.run([broker.address, topic.name, rate, ...seconds]));
+    const topic = await broker.topics.create(partitions);
+    const workload = [broker.address, topic.name, partitions, rate, recordBytes, lingerMs];
+    const watched = await watch(broker, () => client.run([...workload, ...seconds]));
     await topic.delete();
     const { messages, ...latencies } = watched.result;
     return { messagesPerSecond: messages / seconds[1], ...watched.figures, ...latencies };
@@ -30,7 +30,7 @@ export function javaLatencyScenario({ title, rate }) {
     title,
     kafkaWarmupSeconds: LATENCY_BROKER_WARMUP_SECONDS,
     warmUp: (broker, seconds) => run(broker, seconds, 1),
-    run: (broker) => run(broker, LATENCY_WARMUP_SECONDS, LATENCY_SECONDS),
+    run: (broker) => run(broker, LATENCY_WARMUP_SECONDS, measuredSeconds),
     end: () => client?.end(),
   };
 }
@@ -132,7 +132,7 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
         runTool(tool.producerPerformance, [
           ...['--topic', topic.name, '--num-records', `${all}`, '--warmup-records', `${warmupRecords}`],
           ...['--record-size', `${recordBytes}`, '--throughput', `${throughput}`],
-          ...['--command-property', `bootstrap.servers=${broker.address}`],
+          ...['--bootstrap-server', broker.address, ...clientProperties(broker)],
         ]),
       );
       const gigabytes = (all * recordBytes) / 1e9;
@@ -147,10 +147,14 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
   };
 }
 
+function clientProperties({ clientSettings = [] }) {
+  return clientSettings.flatMap((setting) => ['--command-property', setting]);
+}
+
 async function consume(broker, topic, records, gigabytes) {
   const { result, figures } = await watch(broker, () =>
     runTool(tool.consumerPerformance, [
-      ...['--bootstrap-server', broker.address, '--topic', topic.name],
+      ...['--bootstrap-server', broker.address, '--topic', topic.name, ...clientProperties(broker)],
       ...['--num-records', `${records}`, '--timeout', '30000'],
     ]),
   );

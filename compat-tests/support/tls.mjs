@@ -15,17 +15,18 @@ export async function tlsListener() {
   writeFileSync(truststore, cert);
   const [plainPort, tlsPort] = [await freePort(), await freePort()];
   const prefix = 'listener.name.ssl.ssl';
+  const settings = [
+    ...[`${prefix}.keystore.type=PEM`, `${prefix}.keystore.location=${keystore}`],
+    ...[`${prefix}.truststore.type=PEM`, `${prefix}.truststore.location=${truststore}`],
+    `${prefix}.client.auth=required`,
+  ];
   return {
     address: `localhost:${tlsPort}`,
     how: {
       home: { port: plainPort },
-      settings: [
-        `listeners=PLAINTEXT://127.0.0.1:${plainPort},SSL://localhost:${tlsPort}`,
-        ...[`${prefix}.keystore.type=PEM`, `${prefix}.keystore.location=${keystore}`],
-        ...[`${prefix}.truststore.type=PEM`, `${prefix}.truststore.location=${truststore}`],
-        `${prefix}.client.auth=required`,
-      ],
+      settings: [`listeners=PLAINTEXT://127.0.0.1:${plainPort},SSL://localhost:${tlsPort}`, ...settings],
     },
+    forKafka: { listeners: [{ name: 'SSL', port: tlsPort, protocol: 'SSL' }], settings },
     environment: { COMPAT_TLS_KEYSTORE: keystore, COMPAT_TLS_TRUSTSTORE: truststore },
     remove: () => rmSync(directory, { recursive: true }),
   };

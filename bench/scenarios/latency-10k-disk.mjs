@@ -1,0 +1,14 @@
+import { startOnDisk } from '../support/brokers.mjs';
+import { javaLatencyScenario } from '../support/java.mjs';
+
+export default {
+  ...javaLatencyScenario({
+    title: 'Java client, end to end, 10,000 records of 1 KB a second over 16 partitions, linger.ms=1, on disk',
+    partitions: 16,
+    rate: 10_000,
+    recordBytes: 1024,
+    lingerMs: 1,
+    seconds: 10,
+  }),
+  start: startOnDisk,
+};
