@@ -1,30 +1,43 @@
 /**
- * Creates, uses and deletes topics, groups of all types, transactions, queues and connections, each under a new name, on a broker
- * with default settings and Node flags. Its heap and RSS must level off. Transactional IDs are reused, since Kafka keeps them
- * for a week.
+ * Creates, uses and deletes topics, groups of all types, transactions, queues and connections, each under a new name,
+ * beside steady traffic with retention and compaction, on a broker with default settings and Node flags. Its heap, RSS,
+ * file descriptors and p99 latency must level off. Transactional IDs are reused, since Kafka keeps them for a week.
  */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { Histogram } from '../bench/support/histogram.mjs';
 import { startSamsaWithHttp } from './support/http-broker.mjs';
 import { Raw } from './support/raw.mjs';
 import { RawProducer } from './support/raw-producer.mjs';
 import { step, until } from './support/scenarios.mjs';
+import { runSteadyLoad } from './support/steady-load.mjs';
 import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from './support/streams-member.mjs';
 
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+const { values } = parseArgs({ options: { minutes: { type: 'string', default: '90' } } });
 const DURATION_MS = Number(values.minutes) * 60_000;
 /**
  * The number of rounds that run concurrently. Rounds overlap because each one waits 10 s for the HTTP consumer to leave
  * its group.
  */
 const LANES = 12;
-const WINDOWS = 12;
+const WINDOWS = 9;
+/** The windows that are compared, as slices: minutes 20 to 50 and 60 to 90 of a full run. */
+const [EARLY, LATE] = [
+  [2, 5],
+  [6, 9],
+];
 /**
- * Allowed growth between the middle and the last third of the run. Compiled code alone makes heap usage vary by
- * megabytes. In a one-hour run, a leak of 3 KB per round exceeds the heap limit.
+ * The highest acceptable value of each figure in the late windows, given its value in the early ones. Compiled code
+ * alone makes heap usage vary by megabytes, but a leak of 2 KB per round exceeds the limit.
  */
-const MAX_GROWTH_MB = { heap: 4, rss: 15 };
+const LIMITS = {
+  heapMb: (early) => early + 4,
+  rssMb: (early) => early + 15,
+  descriptors: (early) => early * 1.1,
+  p99Ms: (early) => early * 1.5,
+};
 const TIMEOUT_MS = 120_000;
 const MEMBER_ID_REQUIRED = 79;
 
@@ -32,13 +45,18 @@ const broker = await startSamsaWithHttp();
 const endMs = Date.now() + DURATION_MS;
 let rounds = 0;
 try {
-  await step(`heap and RSS level off during ${values.minutes} minutes of churn`, async () => {
-    const [windows] = await Promise.all([sampleMemory(), ...Array.from({ length: LANES }, (_, lane) => runLane(lane))]);
-    for (const [kind, limitMb] of Object.entries(MAX_GROWTH_MB)) {
-      const lowestOfThird = (third) =>
-        Math.min(...windows.slice((third * WINDOWS) / 3, ((third + 1) * WINDOWS) / 3).map((each) => each[kind]));
-      const growthMb = lowestOfThird(2) - lowestOfThird(1);
-      assert.ok(growthMb <= limitMb, `${kind} grew by ${growthMb.toFixed(1)} MB in the last third`);
+  await step(`memory, file descriptors and latency level off during ${values.minutes} minutes of churn`, async () => {
+    const latencies = new Histogram();
+    const [windows] = await Promise.all([
+      sample(latencies),
+      runSteadyLoad(broker.address, endMs, (ms) => latencies.record(ms)),
+      ...Array.from({ length: LANES }, (_, lane) => runLane(lane)),
+    ]);
+    for (const [figure, limit] of Object.entries(LIMITS)) {
+      const [early, late] = [EARLY, LATE].map((part) =>
+        Math.min(...windows.slice(...part).map((each) => each[figure])),
+      );
+      assert.ok(late <= limit(early), `${figure} grew from ${early.toFixed(1)} to ${late.toFixed(1)}`);
     }
   });
 } finally {
@@ -46,23 +64,27 @@ try {
 }
 
 /**
- * Records the minimum memory usage in each time window, which corresponds to the usage right after a garbage
- * collection.
+ * Records the p99 latency and the minimum resource usage in each time window. The minimum is the usage right after a
+ * garbage collection, or after retention has deleted segments.
  */
-async function sampleMemory() {
+async function sample(latencies) {
   const windows = [];
   while (windows.length < WINDOWS) {
     const windowEndMs = endMs - ((WINDOWS - windows.length - 1) * DURATION_MS) / WINDOWS;
-    const lowest = { heap: Infinity, rss: Infinity };
+    let [heapMb, rssMb, descriptors] = [Infinity, Infinity, Infinity];
+    latencies.reset();
     do {
       const metrics = await http('GET', '/metrics');
       const megabytes = (name) => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(metrics)[1]) / 1e6;
-      lowest.heap = Math.min(lowest.heap, megabytes('nodejs_heap_size_used_bytes'));
-      lowest.rss = Math.min(lowest.rss, megabytes('process_resident_memory_bytes'));
+      heapMb = Math.min(heapMb, megabytes('nodejs_heap_size_used_bytes'));
+      rssMb = Math.min(rssMb, megabytes('process_resident_memory_bytes'));
+      descriptors = Math.min(descriptors, readdirSync(`/proc/${broker.pid}/fd`).length);
       await sleep(2000);
     } while (Date.now() < windowEndMs);
-    windows.push(lowest);
-    console.log(`# ${rounds} rounds: heap ${lowest.heap.toFixed(1)} MB, RSS ${lowest.rss.toFixed(1)} MB`);
+    const p99Ms = latencies.percentile(0.99);
+    windows.push({ heapMb, rssMb, descriptors, p99Ms });
+    const memory = `heap ${heapMb.toFixed(1)} MB, RSS ${rssMb.toFixed(1)} MB`;
+    console.log(`# ${rounds} rounds: ${memory}, ${descriptors} file descriptors, p99 ${p99Ms.toFixed(1)} ms`);
   }
   return windows;
 }
