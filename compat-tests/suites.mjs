@@ -274,6 +274,11 @@ export const suites = {
     programs: ['../bench/bench.mjs'],
     short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
   },
+  garbage: {
+    does: "steady produce and fetch requests leave almost nothing in V8's old generation",
+    tier: 'gate',
+    programs: ['garbage.mjs'],
+  },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
     tier: 'gate',

@@ -7,7 +7,7 @@ import { Ring } from '../../common/collections/ring.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';
 
 const MAX_REQUESTS = 10_000;
-const MAX_CHARS = 8 * 1024 * 1024;
+const MAX_BYTES = 8 * 1024 * 1024;
 /** Per request. A longer one keeps only the beginning of its summary. */
 const MAX_REQUEST_CHARS = 64 * 1024;
 const MAX_BODY_VALUES = 1000;
@@ -34,13 +34,9 @@ export function traced(observed: ObservedRequest, when: Pick<Traced, 'nodeId' | 
     value !== null && WITH_BODIES.test(summary.api) ? decoded(message, summary.apiVersion, value) : null;
   const { api, request, response } = observed;
   const ending = observed.is(END_TXN) ? { committed: observed.request.committed } : {};
-  return {
-    ...summary,
-    ...when,
-    ...ending,
-    request: body(api.request, request),
-    response: body(api.response, response),
-  };
+  const bodies = { request: body(api.request, request), response: body(api.response, response) };
+  // With spread syntax, Node 20 would create new hidden classes for each request (ADR 0150).
+  return Object.assign(Object.assign({}, summary), when, ending, bodies);
 }
 
 /** The fields of Kafka's request log (KIP-673), without its breakdown of the time. A body that is not shown is empty. */
@@ -117,10 +113,16 @@ function isIdle({ api, client, error, topics, partitions }: RequestSummary): boo
   return api.endsWith('Heartbeat') && partitions.length === 0;
 }
 
-/** The latest requests. They are kept as JSON text, whose size is exact and which retains no request buffers. */
+/**
+ * The latest requests. They are kept as JSON text in one buffer, so their size is exact, and they leave nothing for the
+ * garbage collector to move (ADR 0150).
+ */
 export class TraceLog {
-  readonly #texts = new Ring<string>();
-  #chars = 0;
+  #buffer = Buffer.alloc(0);
+  /** Where each text starts. Positions count all bytes ever written; `#buffer` starts at position `#base`. */
+  readonly #starts = new Ring<number>();
+  #base = 0;
+  #end = 0;
   #last = 0;
   /** The sequence number after which something was last left out. */
   #gapAfter = -1;
@@ -132,12 +134,28 @@ export class TraceLog {
       const [topics, partitions] = [entry.topics.slice(0, 10), entry.partitions.slice(0, 10)];
       text = JSON.stringify({ ...entry, topics, partitions, isTruncated: true, request: null, response: null });
     }
-    this.#texts.push(text);
-    this.#chars += text.length;
-    while (this.#texts.length > MAX_REQUESTS || this.#chars > MAX_CHARS) {
-      this.#chars -= this.#texts.shift()!.length;
-      this.#gapAfter = Math.max(this.#gapAfter, this.#last - this.#texts.length - 1);
+    const bytes = Buffer.byteLength(text);
+    if (this.#end + bytes > this.#base + this.#buffer.length) this.#makeRoom(bytes);
+    this.#starts.push(this.#end);
+    this.#end += this.#buffer.write(text, this.#end - this.#base);
+    while (this.#starts.length > MAX_REQUESTS || this.#end - this.#startOf(0) > MAX_BYTES) {
+      this.#starts.shift();
+      this.#gapAfter = Math.max(this.#gapAfter, this.#last - this.#starts.length - 1);
     }
+  }
+
+  #startOf(index: number): number {
+    return this.#starts.at(index) ?? this.#end;
+  }
+
+  /** Moves the texts to the start of the buffer, or to a larger one, so that a third of it stays free after `bytes`. */
+  #makeRoom(bytes: number): void {
+    const start = this.#startOf(0);
+    const texts = this.#buffer.subarray(start - this.#base, this.#end - this.#base);
+    const needed = texts.length + bytes;
+    if (1.5 * needed > this.#buffer.length) this.#buffer = Buffer.allocUnsafeSlow(2 * needed);
+    texts.copy(this.#buffer);
+    this.#base = start;
   }
 
   /** Notes that a request was not recorded. */
@@ -152,13 +170,14 @@ export class TraceLog {
   /** @param limit the number of recorded requests to look at */
   read(filter: TraceFilter, limit = MAX_REQUESTS): TracePage {
     const { after = 0 } = filter;
-    const before = this.#last - this.#texts.length;
+    const before = this.#last - this.#starts.length;
     // A higher number than any was issued before the broker restarted.
     const from = after > this.#last ? before : Math.max(after, before);
     const next = Math.min(this.#last, from + limit);
     const requests: TracedRequest[] = [];
     for (let sequence = from; sequence < next; sequence++) {
-      const request: TracedRequest = JSON.parse(this.#texts.at(sequence - before)!);
+      const [start, end] = [this.#startOf(sequence - before), this.#startOf(sequence - before + 1)];
+      const request: TracedRequest = JSON.parse(this.#buffer.toString('utf8', start - this.#base, end - this.#base));
       if (matches(request, filter)) requests.push(request);
     }
     return { requests, next, hasGaps: after > 0 && (this.#gapAfter > after || after < before) };
@@ -166,7 +185,8 @@ export class TraceLog {
 
   /** Sequence numbers are not reused. */
   clear(): void {
-    this.#texts.clear();
-    this.#chars = 0;
+    this.#starts.clear();
+    this.#buffer = Buffer.alloc(0);
+    this.#base = this.#end;
   }
 }

@@ -23,7 +23,6 @@ export class Tracer {
   readonly #logger: Logger;
   readonly #threshold: { readonly own: string | undefined };
   readonly #leases = new Map<string, { readonly filter: TraceFilter; readonly timer: Timer }>();
-  readonly #receivedMs = new WeakMap<ObservedRequest, number>();
   #second = { startMs: Number.NEGATIVE_INFINITY, requests: 0 };
 
   /** @param testLog if given, every request is recorded there */
@@ -46,14 +45,14 @@ export class Tracer {
   }
 
   received(observed: ObservedRequest): void {
-    this.#receivedMs.set(observed, this.#ports.clock.monotonic());
+    observed.receivedMs = this.#ports.clock.monotonic();
   }
 
   completed(observed: ObservedRequest, nowMs: number): void {
     const isWanted = this.#isAlwaysOn || this.#isLeased(observed, nowMs);
     if (!isWanted && !this.#isLogging) return;
     const { config, clock } = this.#ports;
-    const durationMs = Math.round(10 * (nowMs - (this.#receivedMs.get(observed) ?? nowMs))) / 10;
+    const durationMs = Math.round(10 * (nowMs - (observed.receivedMs ?? nowMs))) / 10;
     const request = traced(observed, { nodeId: config.nodeId, timestampMs: clock.now(), durationMs });
     if (isWanted) this.#log.add(request);
     if (this.#isLogging)

@@ -43,6 +43,8 @@ export class ObservedRequest {
   outcome: RequestOutcome = 'pending';
   /** The response as the handler returned it, where fields with default values may be missing. Null if there is none. */
   response: object | null = null;
+  /** The monotonic time at which the request arrived. Only set while requests are traced. */
+  receivedMs: number | undefined = undefined;
   readonly #apiKey: number | undefined;
   readonly #observation: Observation;
   #builder: SummaryBuilder | undefined;

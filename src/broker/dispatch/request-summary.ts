@@ -52,8 +52,14 @@ export class SummaryBuilder {
   }
 
   build(header: Pick<RequestSummary, 'api' | 'apiVersion' | 'correlationId' | 'client' | 'outcome'>): RequestSummary {
+    // If the literal began with a spread, Node 20 would create new hidden classes for each summary (ADR 0150).
+    const { api, apiVersion, correlationId, client, outcome } = header;
     return {
-      ...header,
+      api,
+      apiVersion,
+      correlationId,
+      client,
+      outcome,
       topics: [...this.#topics],
       partitions: Array.from(this.#partitions.values(), (partition) => ({ ...partition })),
       groupId: this.#groupId,

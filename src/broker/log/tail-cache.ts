@@ -2,23 +2,23 @@
  * Caches the newest batches of each log in memory, so that caught-up consumers can be served without reading files. The
  * cache size is limited both per log and in total. When the total limit is reached, the batches of the least recently
  * written log are evicted first.
+ *
+ * Whatever is cached lives long enough to reach V8's old generation, which only a full garbage collection frees. So a
+ * small append is copied into a pooled chunk, and leaves no object of its own behind (ADR 0150).
  */
-import { BufferPool, MIN_POOLED_BYTES } from '../../common/collections/buffer-pool.ts';
+import { copyOf } from '../../../protocol/wire/copy.ts';
+import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
-import { cutBatches } from './segments/batch-walk.ts';
+import { cutBatches, startOfBatch } from './segments/batch-walk.ts';
 
-/**
- * The memory overhead of the JavaScript objects for each cached append. For small appends, it is larger than the
- * records themselves.
- */
-const OVERHEAD_BYTES_PER_APPEND = 256;
-/**
- * If a read spans more buffers than this, they are merged into a single buffer, because copying is then faster than a
- * vectored write.
- */
-const MAX_BUFFERS = 16;
-/** The maximum size of the slab that small appends are copied into. Slabs start small and grow with the cache. */
-const MAX_SLAB_BYTES = 4096;
+/** The memory overhead of the JavaScript objects for each chunk. */
+const OVERHEAD_BYTES_PER_CHUNK = 256;
+/** The maximum size of the chunks that appends are copied into. Chunks start small and grow with the cache. */
+const MAX_CHUNK_BYTES = 64 * 1024;
+/** From this size on, the buffer of an append becomes a chunk, so that it need not be copied. */
+const MIN_UNCOPIED_BYTES = 16 * 1024;
+/** Readers get a copy of fewer bytes than this, so that a slow one does not keep a much larger chunk in memory. */
+const MIN_SHARED_BYTES = 4096;
 /**
  * The maximum number of coordinator appends that are cached per log without being read. Only followers read these
  * appends. On a broker with no followers, the 150 coordinator partitions would otherwise slowly fill the whole cache.
@@ -29,7 +29,6 @@ const MAX_UNREAD_COORDINATOR_APPENDS = 64;
  * without consumers would fill the whole budget with copies that only cost garbage collection time.
  */
 const MAX_BYTES_BEFORE_FIRST_READ = 128 * 1024;
-const NO_SLAB = Buffer.alloc(0);
 
 /** The memory budget shared by all tail caches. */
 export class TailBudget {
@@ -37,7 +36,7 @@ export class TailBudget {
   readonly maxBytesPerLog: number;
   readonly buffers: BufferPool;
   #usedBytes = 0;
-  /** The non-empty caches, least recently written first. */
+  /** The non-empty caches, ordered by when they last started a chunk. */
   readonly #caches = new Set<TailCache>();
 
   constructor(maxBytes = 64 * 1024 ** 2, maxBytesPerLog = 1024 ** 2, buffers = new BufferPool()) {
@@ -63,11 +62,12 @@ export class TailBudget {
   }
 }
 
-/** The batches of one append. */
-interface Piece {
+/** The batches of consecutive appends, in `memory[0, length)`. Later appends may fill the rest of `memory`. */
+interface Chunk {
   readonly baseOffset: number;
-  readonly nextOffset: number;
-  readonly records: Buffer;
+  nextOffset: number;
+  readonly memory: Buffer;
+  length: number;
 }
 
 export interface TailRead {
@@ -79,21 +79,22 @@ export interface TailRead {
 
 export class TailCache {
   readonly #budget: TailBudget;
-  readonly #pieces = new Ring<Piece>();
+  readonly #chunks = new Ring<Chunk>();
   #sizeInBytes = 0;
   /** The number of bytes appended since the cache was last read. */
   #unreadBytes = 0;
   #unreadCoordinatorAppends = 0;
   #wasRead = false;
-  /** The slab that small appends are copied into. */
-  #slab = NO_SLAB;
-  #slabUsed = 0;
+  /** Where the last read began. The next one rarely begins earlier, and need not search the chunk from its start. */
+  #lastChunk: Chunk | undefined;
+  #lastOffset = 0;
+  #lastPosition = 0;
 
   constructor(budget: TailBudget) {
     this.#budget = budget;
   }
 
-  /** The size of the cached batches, including the overhead of their JavaScript objects. */
+  /** The size of the chunks, including their free space and the overhead of their JavaScript objects. */
   get sizeInBytes(): number {
     return this.#sizeInBytes;
   }
@@ -109,7 +110,7 @@ export class TailCache {
    * workloads use less memory.
    */
   append(baseOffset: number, nextOffset: number, records: Buffer, isFromCoordinator = false): void {
-    const { maxBytesPerLog, buffers } = this.#budget;
+    const { maxBytesPerLog } = this.#budget;
     const hasNoReader = !this.#wasRead && this.#unreadBytes >= MAX_BYTES_BEFORE_FIRST_READ;
     this.#unreadBytes += records.length;
     if (isFromCoordinator) this.#unreadCoordinatorAppends++;
@@ -121,66 +122,55 @@ export class TailCache {
       this.clear();
       return;
     }
-    // If the records are a small slice of a large request, copy them. Otherwise they would keep the whole request
-    // buffer in memory.
-    const isMostOfItsMemory = 2 * records.length >= records.buffer.byteLength;
-    if (isMostOfItsMemory) buffers.retain(records);
-    this.#pieces.push({ baseOffset, nextOffset, records: isMostOfItsMemory ? records : this.#copyOf(records) });
-    this.#sizeInBytes += sizeOf(records);
-    let dropped = 0;
+    const newest = this.#chunks.at(this.#chunks.length - 1);
+    if (newest !== undefined && records.length <= newest.memory.length - newest.length) {
+      newest.memory.set(records, newest.length);
+      newest.length += records.length;
+      newest.nextOffset = nextOffset;
+      return;
+    }
+    const sizeBefore = this.#sizeInBytes;
+    const chunk = { baseOffset, nextOffset, memory: this.#memoryFor(records), length: records.length };
+    this.#chunks.push(chunk);
+    this.#sizeInBytes += sizeOf(chunk);
     // Always keep the newest append, even if it exceeds the limit (such as a 1 MB batch).
-    while (this.#pieces.length > 1 && this.#sizeInBytes > maxBytesPerLog) dropped += this.#dropFirst();
-    this.#budget.book(this, sizeOf(records) - dropped);
+    while (this.#chunks.length > 1 && this.#sizeInBytes > maxBytesPerLog) this.#dropFirst();
+    this.#budget.book(this, this.#sizeInBytes - sizeBefore);
   }
 
-  /**
-   * Copies an append for caching. Small appends go into a per-log slab instead of Node's own buffer pool, where each
-   * small copy could keep a 64 KiB chunk from being garbage collected.
-   */
-  #copyOf(records: Buffer): Buffer {
+  /** Returns the memory for a new chunk, which starts with `records`. */
+  #memoryFor(records: Buffer): Buffer {
+    const { buffers, maxBytesPerLog } = this.#budget;
     const { length } = records;
-    if (length >= MIN_POOLED_BYTES) {
-      const copy = this.#budget.buffers.take(length);
-      records.copy(copy);
-      return copy;
+    // A small slice of a large request is copied, because it would keep the whole request in memory.
+    if (length >= MIN_UNCOPIED_BYTES && 2 * length >= records.buffer.byteLength) {
+      buffers.retain(records);
+      return records;
     }
-    if (this.#slab.length - this.#slabUsed < length) {
-      this.#slab = Buffer.allocUnsafeSlow(Math.max(length, Math.min(this.#sizeInBytes, MAX_SLAB_BYTES)));
-      this.#slabUsed = 0;
-    }
-    const copy = this.#slab.subarray(this.#slabUsed, this.#slabUsed + length);
-    this.#slabUsed += length;
-    records.copy(copy);
-    return copy;
+    const memory = buffers.takeToKeep(
+      Math.max(length, Math.min(this.#sizeInBytes, MAX_CHUNK_BYTES, maxBytesPerLog >> 3)),
+    );
+    memory.set(records);
+    return memory;
   }
 
-  #join(records: readonly Buffer[], bytes: number): Buffer {
-    const joined = this.#budget.buffers.take(bytes);
-    let at = 0;
-    for (const part of records) at += part.copy(joined, at);
-    return joined;
-  }
-
-  /** Drops the oldest append, and returns the number of bytes freed. */
-  #dropFirst(): number {
-    const { records } = this.#pieces.shift()!;
-    this.#budget.buffers.release(records);
-    this.#sizeInBytes -= sizeOf(records);
-    return sizeOf(records);
+  #dropFirst(): void {
+    const chunk = this.#chunks.shift()!;
+    this.#budget.buffers.release(chunk.memory);
+    this.#sizeInBytes -= sizeOf(chunk);
+    if (chunk === this.#lastChunk) this.#lastChunk = undefined;
   }
 
   clear(): void {
     this.dropBefore(Number.POSITIVE_INFINITY);
-    this.#slab = NO_SLAB;
-    this.#slabUsed = 0;
-    this.#pieces.clear();
+    this.#chunks.clear();
   }
 
-  /** Drops the appends that start below `offset`. */
+  /** Drops the appends that start below `offset`, and any others in their chunks. */
   dropBefore(offset: number): void {
-    let dropped = 0;
-    while (this.#pieces.length > 0 && this.#pieces.at(0)!.baseOffset < offset) dropped += this.#dropFirst();
-    if (dropped > 0) this.#budget.book(this, -dropped);
+    const sizeBefore = this.#sizeInBytes;
+    while (this.#chunks.length > 0 && this.#chunks.at(0)!.baseOffset < offset) this.#dropFirst();
+    if (this.#sizeInBytes < sizeBefore) this.#budget.book(this, this.#sizeInBytes - sizeBefore);
   }
 
   /**
@@ -191,45 +181,59 @@ export class TailCache {
     this.#wasRead = true;
     this.#unreadBytes = 0;
     this.#unreadCoordinatorAppends = 0;
-    const first = this.#pieces.at(0);
+    const first = this.#chunks.at(0);
     if (first === undefined || from < first.baseOffset) return undefined;
     const records: Buffer[] = [];
     let sizeInBytes = 0;
     let nextOffset = from;
-    for (let at = this.#find(from); at < this.#pieces.length; at++) {
-      const piece = this.#pieces.at(at)!;
-      const leftBytes = maxBytes - sizeInBytes;
-      if (piece.baseOffset >= nextOffset && piece.nextOffset <= bound && piece.records.length <= leftBytes) {
-        records.push(piece.records);
-        sizeInBytes += piece.records.length;
-        nextOffset = piece.nextOffset;
-        continue;
+    for (let at = this.#find(from); at < this.#chunks.length; at++) {
+      const chunk = this.#chunks.at(at)!;
+      const { memory, length } = chunk;
+      const start = from > chunk.baseOffset ? this.#positionOf(chunk, from) : 0;
+      let end = length;
+      if (chunk.nextOffset <= bound && length - start <= maxBytes - sizeInBytes) {
+        nextOffset = chunk.nextOffset;
+      } else {
+        const rest = memory.subarray(start, length);
+        const cut = cutBatches(rest, nextOffset, bound, maxBytes - sizeInBytes, minOneMessage && sizeInBytes === 0);
+        end = start + cut.end;
+        nextOffset = cut.nextOffset;
       }
-      const isFirst = sizeInBytes === 0;
-      const cut = cutBatches(piece.records, nextOffset, bound, leftBytes, minOneMessage && isFirst);
-      if (cut.end > cut.start) records.push(piece.records.subarray(cut.start, cut.end));
-      sizeInBytes += cut.end - cut.start;
-      nextOffset = cut.nextOffset;
-      if (cut.end < piece.records.length) break;
+      if (end > start) records.push(this.#lend(memory, start, end));
+      sizeInBytes += end - start;
+      if (end < length) break;
     }
-    if (records.length > MAX_BUFFERS) return { records: [this.#join(records, sizeInBytes)], sizeInBytes, nextOffset };
-    for (const part of records) this.#budget.buffers.retain(part);
     return { records, sizeInBytes, nextOffset };
   }
 
-  /** Returns the index of the first cached append that ends after `offset`. */
+  #lend(memory: Buffer, start: number, end: number): Buffer {
+    if (end - start < MIN_SHARED_BYTES) return copyOf(memory, start, end);
+    this.#budget.buffers.retain(memory);
+    return end - start === memory.length ? memory : memory.subarray(start, end);
+  }
+
+  /** Returns the position of the first batch that ends after `offset`, which must be below `chunk.nextOffset`. */
+  #positionOf(chunk: Chunk, offset: number): number {
+    const known = chunk === this.#lastChunk && offset >= this.#lastOffset ? this.#lastPosition : 0;
+    this.#lastChunk = chunk;
+    this.#lastOffset = offset;
+    this.#lastPosition = startOfBatch(chunk.memory, offset, known);
+    return this.#lastPosition;
+  }
+
+  /** Returns the index of the first chunk that ends after `offset`. */
   #find(offset: number): number {
     let low = 0;
-    let high = this.#pieces.length;
+    let high = this.#chunks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#pieces.at(middle)!.nextOffset <= offset) low = middle + 1;
+      if (this.#chunks.at(middle)!.nextOffset <= offset) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-function sizeOf(records: Buffer): number {
-  return OVERHEAD_BYTES_PER_APPEND + records.length;
+function sizeOf({ memory }: Chunk): number {
+  return OVERHEAD_BYTES_PER_CHUNK + memory.length;
 }

@@ -39,7 +39,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   readonly #reader: RequestReader;
   readonly #socket: Socket;
   readonly #sender: ResponseSender;
-  readonly #closeCallbacks = new Set<() => void>();
+  /** Every waiting fetch adds one. A `Set` would keep them alive long after their removal (ADR 0150). */
+  readonly #closeCallbacks: (() => void)[] = [];
   #state: ConnectionState = 'open';
   #lastActiveMs: number;
   #isTurnScheduled = false;
@@ -96,8 +97,11 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
 
   onClose(callback: () => void): () => void {
     if (this.isClosed) queueMicrotask(callback);
-    else this.#closeCallbacks.add(callback);
-    return () => void this.#closeCallbacks.delete(callback);
+    else this.#closeCallbacks.push(callback);
+    return () => {
+      const index = this.#closeCallbacks.lastIndexOf(callback);
+      if (index >= 0) this.#closeCallbacks.splice(index, 1);
+    };
   }
 
   admit(principal?: string): void {
@@ -333,13 +337,13 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   #callBack(): void {
-    for (const callback of this.#closeCallbacks) {
+    while (this.#closeCallbacks.length > 0) {
+      const callback = this.#closeCallbacks.shift()!;
       try {
         callback();
       } catch (error) {
         this.#ports.logger.error({ connection: this.id, err: error }, 'connection close callback failed');
       }
     }
-    this.#closeCallbacks.clear();
   }
 }

@@ -9,6 +9,7 @@ import { FOLLOWERS } from './fetch-memory.ts';
 import type { FetchPartition, FetchPartitionOutcome } from './partition-read.ts';
 
 interface CachedPartition {
+  readonly key: string;
   request: FetchPartition;
   highWatermark: number;
   logStartOffset: number;
@@ -25,7 +26,7 @@ interface FetchSession {
   lastUsedMs: number;
   epoch: number;
   /** Completes the session's most recent fetch early, if that fetch is still waiting for records. */
-  endWait: () => void;
+  endWait: (() => void) | undefined;
 }
 
 export interface FetchSessionRequest {
@@ -116,7 +117,7 @@ export class FetchSessionCache {
     if (session === undefined) return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
     if (session.epoch !== request.sessionEpoch) return failed(ErrorCode.INVALID_FETCH_SESSION_EPOCH);
     if (session.usesTopicIds !== request.usesTopicIds) return failed(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
-    session.endWait();
+    session.endWait?.();
     return this.#incremental(session, request);
   }
 
@@ -132,7 +133,8 @@ export class FetchSessionCache {
           request.partitions.forEach((partition, i) => {
             const { logStartOffset } = outcomes[i]!;
             const highWatermark = knownHighWatermark(outcomes[i]!);
-            session.partitions.set(keyOf(partition), { request: partition, highWatermark, logStartOffset });
+            const key = keyOf(partition);
+            session.partitions.set(key, { key, request: partition, highWatermark, logStartOffset });
           });
         }
         return {
@@ -147,10 +149,11 @@ export class FetchSessionCache {
   #incremental(session: FetchSession, request: FetchSessionRequest): FetchContext {
     let addedBytes = 0;
     for (const partition of request.partitions) {
-      const cached = session.partitions.get(keyOf(partition));
+      const key = keyOf(partition);
+      const cached = session.partitions.get(key);
       if (cached === undefined) {
         addedBytes += bytesOf(partition);
-        session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
+        session.partitions.set(key, { key, request: partition, highWatermark: -1, logStartOffset: -1 });
       } else {
         cached.request = partition;
         // Resend the high watermark: the follower may have re-added the partition and ignored earlier responses.
@@ -173,7 +176,7 @@ export class FetchSessionCache {
     }
     session.epoch = nextSessionEpoch(session.epoch);
     session.lastUsedMs = this.#clock.monotonic();
-    session.endWait = () => {};
+    session.endWait = undefined;
     const expectedEpoch = session.epoch;
     const cached = [...session.partitions.values()];
     return {
@@ -214,7 +217,7 @@ export class FetchSessionCache {
       partitions: new Map(),
       lastUsedMs: now,
       epoch: nextSessionEpoch(INITIAL_EPOCH),
-      endWait: () => {},
+      endWait: undefined,
     };
     this.#sessions.set(session.id, session);
     return session;
@@ -323,8 +326,7 @@ function updateCached(session: FetchSession, cached: CachedPartition, outcome: F
   cached.highWatermark = knownHighWatermark(outcome);
   cached.logStartOffset = outcome.logStartOffset;
   if (outcome.recordsBytes > 0 && session.partitions.size > 1) {
-    const key = keyOf(cached.request);
-    if (session.partitions.delete(key)) session.partitions.set(key, cached);
+    if (session.partitions.delete(cached.key)) session.partitions.set(cached.key, cached);
   }
   return hasError || changed || outcome.recordsBytes > 0 || outcome.mustRespond;
 }

@@ -205,11 +205,13 @@ export class Fetch extends SyncPromise<FetchReads> {
       isOver = true;
       this.#readAgain();
     };
-    this.#endWait = () => {
+    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
+    const endWait = (): void => {
       unpark?.();
       forget();
       end();
     };
+    this.#endWait = endWait;
     const forget = this.#response.onDisconnect(() => {
       unpark?.();
       // Defer to a microtask, so that the connection discards its responses first and the read is skipped.

@@ -1,3 +1,4 @@
+import { StableMap } from '../../common/collections/stable-map.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 
 /** A request whose response is delayed until a condition is met or its timeout expires. */
@@ -17,9 +18,9 @@ export interface ParkedRequest {
 }
 
 interface Entry {
-  readonly request: ParkedRequest;
+  /** Cleared when the wait ends, because the discarded hash tables of a `Set` keep their entries alive (ADR 0150). */
+  request: ParkedRequest | undefined;
   timer: Timer | undefined;
-  done: boolean;
 }
 
 /** Kafka's purgatory: requests that wait for an event on a key or for their timeout. Each completes exactly once. */
@@ -29,7 +30,7 @@ export class ParkedRequests {
    * The waiting requests, by key. Most keys have only one, which is stored directly instead of in a `Set`, to reduce
    * the cost of fetches that cover thousands of partitions.
    */
-  readonly #byKey = new Map<string, Entry | Set<Entry>>();
+  readonly #byKey = new StableMap<string, Entry | Set<Entry>>();
   readonly sizes = { Fetch: 0, Produce: 0, DeleteRecords: 0, ShareFetch: 0 };
   #isClosed = false;
 
@@ -42,7 +43,7 @@ export class ParkedRequests {
    * completing it.
    */
   park(request: ParkedRequest): () => void {
-    const entry: Entry = { request, timer: undefined, done: false };
+    const entry: Entry = { request, timer: undefined };
     this.sizes[request.operation]++;
     for (const key of request.keys) {
       const watchers = this.#byKey.get(key);
@@ -59,33 +60,36 @@ export class ParkedRequests {
   checkAndComplete(key: string): void {
     const watchers = this.#byKey.get(key);
     if (watchers === undefined) return;
-    for (const entry of entriesOf(watchers)) if (!entry.done && entry.request.isSatisfied(key)) this.#finish(entry);
+    for (const entry of entriesOf(watchers)) if (entry.request?.isSatisfied(key)) this.#finish(entry);
   }
 
   /** Completes all parked requests. Requests parked later complete immediately. */
   close(): void {
     this.#isClosed = true;
-    for (const watchers of [...this.#byKey.values()]) for (const entry of entriesOf(watchers)) this.#finish(entry);
+    for (const watchers of this.#byKey.values()) for (const entry of entriesOf(watchers)) this.#finish(entry);
   }
 
   /** Completes the request before removing it, so that the cleanup does not delay the response. */
   #finish(entry: Entry): void {
-    if (entry.done) return;
-    entry.done = true;
-    entry.request.complete(this.#isClosed);
-    this.#forget(entry);
+    const { request } = entry;
+    if (request === undefined) return;
+    entry.request = undefined;
+    request.complete(this.#isClosed);
+    this.#forget(entry, request);
   }
 
   #cancel(entry: Entry): void {
-    if (entry.done) return;
-    entry.done = true;
-    this.#forget(entry);
+    const { request } = entry;
+    if (request === undefined) return;
+    entry.request = undefined;
+    this.#forget(entry, request);
   }
 
-  #forget(entry: Entry): void {
+  #forget(entry: Entry, { operation, keys }: ParkedRequest): void {
     entry.timer?.cancel();
-    this.sizes[entry.request.operation]--;
-    for (const key of entry.request.keys) {
+    entry.timer = undefined;
+    this.sizes[operation]--;
+    for (const key of keys) {
       const watchers = this.#byKey.get(key);
       // When the last entry is removed, drop the whole set rather than emptying it, because V8 allocates a new hash
       // table when a set becomes empty.

@@ -251,11 +251,13 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       end();
       this.resolve(this.#result);
     });
-    this.#wakeUp = () => {
+    // See `Fetch` for why this is not assigned directly.
+    const wakeUp = (): void => {
       unpark();
       end();
       this.#attempt();
     };
+    this.#wakeUp = wakeUp;
     const unpark = this.#ports.parked.park({
       operation: 'ShareFetch',
       keys: [...byKey.keys()],

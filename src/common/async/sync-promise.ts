@@ -32,7 +32,8 @@ export class SyncPromise<T> implements PromiseLike<T> {
     onRejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): SyncPromise<A | B> {
     const next = new SyncPromise<A | B>();
-    this.#onSettled = () => {
+    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
+    const onSettled = (): void => {
       try {
         const isRejected = this.#state === 'rejected';
         if (isRejected && !onRejected) throw this.#error;
@@ -43,6 +44,7 @@ export class SyncPromise<T> implements PromiseLike<T> {
         next.reject(error);
       }
     };
+    this.#onSettled = onSettled;
     this.#unhandled?.catch(() => {});
     if (this.#state !== 'pending') this.#onSettled();
     return next;

@@ -66,6 +66,14 @@ export class BufferPool {
     return slab.memory.subarray(0, bytes);
   }
 
+  /**
+   * Like `take`, for a buffer that is kept for long. A small one does not come from Node's own pool, where it would keep
+   * the memory of its neighbours from being garbage collected.
+   */
+  takeToKeep(bytes: number): Buffer {
+    return bytes < MIN_POOLED_BYTES ? Buffer.allocUnsafeSlow(bytes) : this.take(bytes);
+  }
+
   /** Whether `view` points into pooled memory, in which case its owners must release it. */
   owns(view: Buffer): boolean {
     return this.#slabOf(view) !== undefined;

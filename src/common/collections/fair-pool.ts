@@ -1,4 +1,5 @@
 import { textKey } from './safe-keys.ts';
+import { StableMap } from './stable-map.ts';
 
 /**
  * Limits each client's usage to this multiple of the pool's remaining free capacity. The first client can therefore get
@@ -23,7 +24,7 @@ export class FairPool {
   capacity: number;
   #used = 0;
   /** The amount that each client holds. Clients that hold nothing have no entry. */
-  readonly #held = new Map<string, number>();
+  readonly #held = new StableMap<string, number>();
 
   constructor(capacity: number) {
     this.capacity = capacity;

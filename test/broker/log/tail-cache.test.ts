@@ -1,6 +1,8 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { TailBudget, TailCache } from '../../../src/broker/log/tail-cache.ts';
+import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import { append, batch, openLog } from './fixture.ts';
 
 /** Builds the bytes of one append, with a two-record batch at each of the given base offsets. */
@@ -12,16 +14,20 @@ const SIZE = at(0).length;
 /** Returns how many bytes an append of this many batches counts towards the cache's size limit. */
 const COUNTED = (batches: number): number => 256 + batches * SIZE;
 
+/** An append that is large enough to be cached without a copy. */
+const large = (baseOffset: number): Buffer => Buffer.concat([batch(['a', 'b'.repeat(20_000)], { baseOffset })]);
+const LARGE = large(0).length;
+
 describe('TailCache', () => {
   it('keeps the newest appends within the per-log limit', () => {
-    const cache = new TailCache(new TailBudget(1e6, 3 * COUNTED(1)));
+    const cache = new TailCache(new TailBudget(1e6, 3 * (256 + LARGE)));
     for (let offset = 0; offset < 10; offset += 2) {
-      cache.append(offset, offset + 2, at(offset));
+      cache.append(offset, offset + 2, large(offset));
       cache.read(offset + 2, 100, 1e6, true);
     }
-    expect(cache.sizeInBytes).toBe(3 * COUNTED(1));
+    expect(cache.sizeInBytes).toBe(3 * (256 + LARGE));
     expect(cache.read(3, 100, 1e6, true)).toBeUndefined();
-    expect(cache.read(4, 100, 1e6, true)).toMatchObject({ sizeInBytes: 3 * SIZE, nextOffset: 10 });
+    expect(cache.read(4, 100, 1e6, true)).toMatchObject({ sizeInBytes: 3 * LARGE, nextOffset: 10 });
   });
 
   it("stops caching a log's appends once the cached bytes that nobody has read exceed twice the per-log limit", () => {
@@ -71,13 +77,14 @@ describe('TailCache', () => {
   });
 
   it('evicts the least recently written log when the total cache size exceeds the limit', () => {
-    const budget = new TailBudget(3 * COUNTED(1), 3 * COUNTED(1));
+    const counted = 256 + LARGE;
+    const budget = new TailBudget(3 * counted, 3 * counted);
     const [first, second] = [new TailCache(budget), new TailCache(budget)];
-    first.append(0, 2, at(0));
-    second.append(0, 2, at(0));
-    first.append(2, 4, at(2));
-    second.append(2, 4, at(2));
-    expect([first.sizeInBytes, second.sizeInBytes, budget.usedBytes]).toEqual([0, 2 * COUNTED(1), 2 * COUNTED(1)]);
+    first.append(0, 2, large(0));
+    second.append(0, 2, large(0));
+    first.append(2, 4, large(2));
+    second.append(2, 4, large(2));
+    expect([first.sizeInBytes, second.sizeInBytes, budget.usedBytes]).toEqual([0, 2 * counted, 2 * counted]);
   });
 
   it('returns whole batches from any offset and respects the offset and size limits, even within a multi-batch append', () => {
@@ -100,7 +107,7 @@ describe('TailCache', () => {
     expect(read(6, 7, 1e6)).toEqual([undefined, 6, 0]);
   });
 
-  it('returns many small appends in one buffer, from any offset', () => {
+  it('returns many small appends in few buffers, from any offset', () => {
     const cache = new TailCache(new TailBudget());
     for (let offset = 0; offset < 400; offset += 2) cache.append(offset, offset + 2, at(offset));
     for (let from = 0; from < 400; from++) {
@@ -112,15 +119,73 @@ describe('TailCache', () => {
     }
   });
 
-  it('concatenates appends into a buffer that is reused once the reader releases it', () => {
-    const budget = new TailBudget();
+  it('reuses its memory, but only after the last reader has released it', () => {
+    const budget = new TailBudget(1e7, 1024 ** 2, new BufferPool({ overwriteFreed: 0xee }));
     const cache = new TailCache(budget);
-    const appends = Array.from({ length: 17 }, (_, baseOffset) => batch(['v'.repeat(1000)], { baseOffset }));
-    for (const [offset, records] of appends.entries()) cache.append(offset, offset + 1, records);
-    const [joined] = cache.read(0, 17, 1e6, true)!.records;
-    expect(joined).toEqual(Buffer.concat(appends));
-    budget.buffers.release(joined!);
-    expect(cache.read(0, 17, 1e6, true)!.records[0]!.buffer).toBe(joined!.buffer);
+    const appended = (offset: number) => batch([`${offset % 10}`.repeat(8000)], { baseOffset: offset });
+    const memory = new Set<ArrayBufferLike>();
+    let held: Buffer | undefined;
+    for (let offset = 0; offset < 2000; offset++) {
+      cache.append(offset, offset + 1, appended(offset));
+      const [records] = cache.read(offset, offset + 1, 1e6, true)!.records;
+      expect(records!.equals(appended(offset))).toBe(true);
+      memory.add(records!.buffer);
+      if (offset === 500) held = records;
+      else budget.buffers.release(records!);
+    }
+    expect(held!.equals(appended(500))).toBe(true);
+    // 16 MB were appended.
+    expect([...memory].reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(2 * 1024 ** 2);
+  });
+
+  it('gives readers a copy of a small batch, so that a stalled one holds little memory', () => {
+    const cache = new TailCache(new TailBudget());
+    for (let offset = 0; offset < 4000; offset += 2) {
+      cache.append(offset, offset + 2, at(offset));
+      expect(cache.buffers.owns(cache.read(offset, offset + 2, 1e6, true)!.records[0]!)).toBe(false);
+    }
+  });
+
+  it('returns what a list of the batches would, for any appends and reads', () => {
+    const step = fc.record({
+      sizes: fc.array(fc.constantFrom(1, 300, 5000, 20_000, 70_000), { minLength: 1, maxLength: 3 }),
+      gap: fc.nat(2),
+      back: fc.nat(40),
+      hidden: fc.nat(6),
+      maxBytes: fc.constantFrom(1, 6000, 50_000, 1e7),
+      minOneMessage: fc.boolean(),
+    });
+    const check = fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
+      const cache = new TailCache(new TailBudget(1e7, 512 * 1024, new BufferPool({ overwriteFreed: 0xee })));
+      const all: { bytes: Buffer; nextOffset: number }[] = [];
+      let end = 0;
+      for (const { sizes, gap, back, hidden, maxBytes, minOneMessage } of steps) {
+        const baseOffset = end + gap;
+        const added = sizes.map((size, index) => ({
+          bytes: batch(['k', 'v'.repeat(size)], { baseOffset: baseOffset + 2 * index }),
+          nextOffset: baseOffset + 2 * index + 2,
+        }));
+        all.push(...added);
+        end = added.at(-1)!.nextOffset;
+        cache.append(baseOffset, end, Buffer.concat(added.map(({ bytes }) => bytes)));
+        expect(cache.read(baseOffset, baseOffset, 0, false)).toBeDefined();
+
+        const [from, bound] = [Math.max(end - 1 - back, 0), end - hidden];
+        const found = cache.read(from, bound, maxBytes, minOneMessage);
+        if (found === undefined) continue;
+        let total = 0;
+        const expected = all
+          .filter(({ nextOffset }) => nextOffset > from && nextOffset <= bound)
+          .filter(({ bytes }, index) => {
+            total += bytes.length;
+            return total <= maxBytes || (minOneMessage && index === 0);
+          });
+        expect(Buffer.concat(found.records).equals(Buffer.concat(expected.map(({ bytes }) => bytes)))).toBe(true);
+        expect(found.nextOffset).toBe(expected.at(-1)?.nextOffset ?? from);
+        for (const records of found.records) cache.buffers.release(records);
+      }
+    });
+    fc.assert(check, { numRuns: 30, seed: 1 });
   });
 
   it('does not keep a large request buffer alive when caching a small batch from it', () => {
@@ -143,21 +208,14 @@ describe('TailCache', () => {
     expect(budget.buffers.freeBytes).toBe(256 * 1024);
   });
 
-  it('retains little memory for small appends, regardless of other allocations between them', () => {
+  it('counts all the memory that it holds, including the free space in its chunks', () => {
     const cache = new TailCache(new TailBudget());
-    const others: Buffer[] = [];
-    for (let offset = 0; offset < 200; offset += 2) {
-      const request = Buffer.alloc(1000);
-      at(offset).copy(request);
-      cache.append(offset, offset + 2, request.subarray(0, SIZE));
-      others.push(Buffer.allocUnsafe(3000), Buffer.allocUnsafe(3000));
-      cache.read(offset + 2, 200, 1e6, true);
-    }
     const kept = new Set<ArrayBufferLike>();
-    for (let offset = 0; offset < 200; offset += 2)
-      kept.add(cache.read(offset, offset + 2, 1e6, true)!.records[0]!.buffer);
-    const keptBytes = [...kept].reduce((sum, { byteLength }) => sum + byteLength, 0);
-    expect(others).toHaveLength(200);
-    expect(keptBytes).toBeLessThan(2 * cache.sizeInBytes);
+    for (let offset = 0; offset < 60; offset++) {
+      cache.append(offset, offset + 1, batch(['x'.repeat(offset % 3 === 0 ? 15_000 : 5000)], { baseOffset: offset }));
+      kept.add(cache.read(offset, offset + 1, 1e6, true)!.records[0]!.buffer);
+    }
+    // The pool rounds sizes up by at most a quarter.
+    expect([...kept].reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(1.25 * cache.sizeInBytes);
   });
 });
