@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { allBatches, records } from '../../protocol/records/batch.ts';
 import * as api from '../support/apis.ts';
 import { ObservedCluster } from './observed-cluster.ts';
+import { damageFile } from './storage/damage.ts';
 
 const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
 const SEGMENT = '/data/orders-0/00000000000000000001.log';
@@ -52,6 +53,21 @@ it('the data loss is still reported after a power failure, until the operator de
   await world.finish(machine.disk.remove(`${SEGMENT}.lost`));
   await world.run(11_000);
   expect(await world.findings()).not.toContain(FINDING);
+});
+
+it('repairing a replica that has rejoined the ISR since an unclean election reports no further loss', async () => {
+  const world = await afterUncleanElection();
+  const machine = world.machines[1]!;
+  const first = '/data/orders-0/00000000000000000000.log';
+  world.start(machine);
+  await world.untilIsr(2);
+  await world.finish(world.node(2).broker.stop());
+  machine.kill();
+  await damageFile(machine.disk, first, 'unindex and flip');
+  world.start(machine);
+  await world.run(10_000);
+  expect(world.logged(/^info truncating offsets 0 to 1 of orders-0 because it is damaged/)).toHaveLength(1);
+  expect(saved(world, `${first}.lost`)).toBeNull();
 });
 
 it('the records saved during truncation are kept even after their topic is deleted', async () => {

@@ -46,8 +46,8 @@ export class MetadataLoader {
   #epoch = 0;
   #controllerId = -1;
   readonly #listeners: ImageListener[] = [];
-  /** The leader epoch of each partition's last unclean election, keyed by `<topic ID>:<partition>`. */
-  readonly #uncleanEpochs = new Map<string, number>();
+  /** Each partition's last unclean election and the brokers that were in its ISR since, by `<topic ID>:<partition>`. */
+  readonly #uncleanElections = new Map<string, { readonly epoch: number; readonly rejoined: Set<number> }>();
   readonly #joining: (Omit<Waiter, 'isAwaited'> & { readonly listener: ImageListener })[] = [];
   #waiters: Waiter[] = [];
   #running = false;
@@ -83,8 +83,9 @@ export class MetadataLoader {
   }
 
   /** Returns the leader epoch of a partition's last unclean election. See `MetadataNode.uncleanEpoch`. */
-  uncleanEpoch(topicId: string, partition: number): number | undefined {
-    return this.#uncleanEpochs.get(partitionKey({ topicId, partition }));
+  uncleanEpoch(topicId: string, partition: number, brokerId: number): number | undefined {
+    const election = this.#uncleanElections.get(partitionKey({ topicId, partition }));
+    return election?.rejoined.has(brokerId) === false ? election.epoch : undefined;
   }
 
   /** Replays a batch without notifying the listeners. */
@@ -193,12 +194,11 @@ export class MetadataLoader {
   #apply(record: MetadataRecord): void {
     this.#builder.replay(record);
     if (record.type !== 'PartitionChangeRecord') return;
-    const { topicId, partitionId, leaderRecoveryState } = record.value;
-    if (leaderRecoveryState !== LeaderRecoveryState.RECOVERING) return;
-    this.#uncleanEpochs.set(
-      partitionKey({ topicId, partition: partitionId }),
-      this.#builder.leaderEpoch(topicId, partitionId),
-    );
+    const { topicId, partitionId, leaderRecoveryState, isr } = record.value;
+    const key = partitionKey({ topicId, partition: partitionId });
+    if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) {
+      this.#uncleanElections.set(key, { epoch: this.#builder.leaderEpoch(topicId, partitionId), rejoined: new Set() });
+    } else for (const brokerId of isr ?? []) this.#uncleanElections.get(key)?.rejoined.add(brokerId);
   }
 
   #run(): void {

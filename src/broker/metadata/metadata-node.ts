@@ -267,11 +267,12 @@ export class MetadataNode {
   }
 
   /**
-   * The leader epoch of a partition's last unclean election. Snapshots do not record elections, so this covers only the
-   * records that this process has replayed, including those at startup.
+   * The leader epoch of a partition's last unclean election, unless this node has rejoined the ISR since, and so has
+   * already truncated whatever the election lost. Snapshots do not record elections, so this covers only the records
+   * that this process has replayed, including those at startup.
    */
   uncleanEpoch(topicId: string, partition: number): number | undefined {
-    return this.#loader.uncleanEpoch(topicId, partition);
+    return this.#loader.uncleanEpoch(topicId, partition, this.nodeId);
   }
 
   /** The latest image that this node's listeners have handled. */
