@@ -62,12 +62,9 @@ const coverage = values.coverage
  * compaction is never garbage-collected.
  */
 const SEEDS_A_PROCESS = 250;
-/**
- * With these flags on the newest Node, simulations take half as long as on Node 20. They spread their time over so many
- * functions that TurboFan costs more than it saves, and most of their garbage dies young.
- */
+/** On the newest Node, with a large young generation, simulations take half as long as on Node 20. */
 const node = nodeOfPackage('node-newest');
-const V8_FLAGS = ['--no-turbofan', '--min-semi-space-size=64', '--max-semi-space-size=64'];
+const V8_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
 // The search for deliberately planted bugs runs in a single process, so it cannot use more than `SEEDS_A_PROCESS`

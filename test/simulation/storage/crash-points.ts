@@ -235,7 +235,7 @@ export async function runCrashPoints(seed: number, stride = STRIDE): Promise<Fau
       states.add(digest);
       const hasLostPower = losesPower || lostPowerBefore === true;
       const isNested = lostPowerBefore === undefined && ++recoveries % NESTING === 0;
-      const newBench = () => new Bench(crc32(name) % 2 ** 30, { ...point, disk });
+      const newBench = () => new Bench(seedFor(name), { ...point, disk });
       await findings.note(name, async () => {
         const bench = newBench();
         await bench.boot();
@@ -301,7 +301,7 @@ async function recordOperations(seed: number): Promise<{ operations: Operation[]
       return { operations, end: bench.capture() };
     }
     const elapsedMs = bench.time.monotonic();
-    next = { seed: crc32(`${seed} ${step}`) % 2 ** 30, step, elapsedMs, state: bench.capture() };
+    next = { seed: seedFor(`${seed} ${step}`), step, elapsedMs, state: bench.capture() };
   }
 }
 
@@ -364,7 +364,7 @@ async function failLogs(seed: number, state: State, findings: Findings, stride: 
       await findings.note(
         `a bug in ${partitionName(places[at]!)}, ${isRecreated ? 're-create' : 'reboot'}`,
         async () => {
-          const bench = new Bench(seed + at, state);
+          const bench = new Bench(seedFor(`${seed} bug ${at}`), state);
           const place = existingPartitions(bench.ledger)[at]!;
           await bench.boot();
           // The first append is flushed to the segment, and the next ones go to the journal.
@@ -478,6 +478,11 @@ export async function runHandOvers(seed: number): Promise<FaultCounts> {
   }
   findings.throwIfAny();
   return { faults: { 'hand-overs': earlier.length * OTHER_BROKERS.length } };
+}
+
+/** A seed for a bench that continues another one. With the same seed, it would generate the same topic IDs again. */
+function seedFor(name: string): number {
+  return crc32(name) % 2 ** 30;
 }
 
 /** Opening a file may create or truncate it. */
