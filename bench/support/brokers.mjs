@@ -1,7 +1,7 @@
 /** The brokers under comparison. Each is a separate process, with its data on the same kind of file system. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
 import { tlsListener } from '../../compat-tests/support/tls.mjs';
@@ -59,18 +59,20 @@ export function startOnDisk(name, where, more) {
   return startBroker(name, { ...where, folder: tmpdir() }, more);
 }
 
-/** Like `startOnDisk`. The broker also has `clientSettings`, with which a Java client connects over TLS. */
+/** Like `startOnDisk`. The broker also has `clientConfig`, a file with which a Java client connects over TLS. */
 export async function startWithTls(name, where) {
   const tls = await tlsListener();
   const broker = await startOnDisk(name, { ...where, tls });
   const { COMPAT_TLS_KEYSTORE: keystore, COMPAT_TLS_TRUSTSTORE: truststore } = tls.environment;
-  const clientSettings = [
+  const clientConfig = join(dirname(keystore), 'client.properties');
+  const lines = [
     'security.protocol=SSL',
     'ssl.endpoint.identification.algorithm=',
     ...['ssl.keystore.type=PEM', `ssl.keystore.location=${keystore}`],
     ...['ssl.truststore.type=PEM', `ssl.truststore.location=${truststore}`],
   ];
-  return { ...broker, address: tls.address, clientSettings, stop: () => broker.stop().finally(tls.remove) };
+  writeFileSync(clientConfig, lines.join('\n'));
+  return { ...broker, address: tls.address, clientConfig, stop: () => broker.stop().finally(tls.remove) };
 }
 
 /** Removes a directory, retrying if necessary, because a broker that was just killed may still create a file in it. */

@@ -132,7 +132,7 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
         runTool(tool.producerPerformance, [
           ...['--topic', topic.name, '--num-records', `${all}`, '--warmup-records', `${warmupRecords}`],
           ...['--record-size', `${recordBytes}`, '--throughput', `${throughput}`],
-          ...['--bootstrap-server', broker.address, ...clientProperties(broker)],
+          ...['--bootstrap-server', broker.address, ...clientOptions(broker)],
         ]),
       );
       const gigabytes = (all * recordBytes) / 1e9;
@@ -147,14 +147,14 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
   };
 }
 
-function clientProperties({ clientSettings = [] }) {
-  return clientSettings.flatMap((setting) => ['--command-property', setting]);
+function clientOptions({ clientConfig }) {
+  return clientConfig === undefined ? [] : ['--command-config', clientConfig];
 }
 
 async function consume(broker, topic, records, gigabytes) {
   const { result, figures } = await watch(broker, () =>
     runTool(tool.consumerPerformance, [
-      ...['--bootstrap-server', broker.address, '--topic', topic.name, ...clientProperties(broker)],
+      ...['--bootstrap-server', broker.address, '--topic', topic.name, ...clientOptions(broker)],
       ...['--num-records', `${records}`, '--timeout', '30000'],
     ]),
   );
