@@ -18,6 +18,8 @@ export interface Discard {
    * truncated without first being saved.
    */
   readonly isLoss: boolean;
+  /** Whether the records must be saved even so, because the leader's disk may have the only other copy. */
+  readonly mustSave?: boolean;
 }
 
 /** The tail of a segment: its batches from `position` to the end of the file. */
@@ -53,14 +55,14 @@ export class DiscardedRecords {
    * @returns a promise that rejects with a `DiskFullError` if records that may have been committed cannot be saved; in
    * that case, the log must not be truncated
    */
-  async save(offset: number, { reason, isLoss }: Discard): Promise<void> {
+  async save(offset: number, { reason, isLoss, mustSave = isLoss }: Discard): Promise<void> {
     const { name, logEndOffset, highWatermark, storage } = this.#log;
     if (offset >= logEndOffset) return;
     const tails = await this.#tailsFrom(offset);
     const bytes = tails.reduce((sum, { segment, position }) => sum + segment.sizeInBytes - position, 0);
-    const files = await this.#copy(tails, bytes, isLoss);
+    const files = await this.#copy(tails, bytes, isLoss, mustSave);
     const what = `offsets ${offset} to ${logEndOffset - 1} of ${name}`;
-    if (files === undefined && isLoss) {
+    if (files === undefined && mustSave) {
       throw new DiskFullError(
         storage.directory,
         `${what} may have been acknowledged and must be saved before they are truncated, but ${bytes} bytes do not fit ` +
@@ -81,15 +83,18 @@ export class DiscardedRecords {
     }
   }
 
-  /** Stops tracking the files that the operator has deleted, and deletes expired `.truncated` files. */
-  async expire(): Promise<void> {
+  /**
+   * Stops tracking the files that the operator has deleted, and deletes expired `.truncated` files.
+   * @param isInSync whether the replica is in the ISR; until then, the leader may turn out to lack the records
+   */
+  async expire(isInSync: boolean): Promise<void> {
     const { storage, config } = this.#log;
     const hasRetention = config.cleanupPolicy.has('delete') && config.retentionMs >= 0;
     const maxAgeMs = hasRetention ? Math.min(config.retentionMs, MAX_TRUNCATED_AGE_MS) : MAX_TRUNCATED_AGE_MS;
     for (const name of [...this.#names]) {
       const path = this.#pathOf(name);
       if (await storage.fs.exists(path)) {
-        if (isLostFile(name)) continue;
+        if (isLostFile(name) || !isInSync) continue;
         const { modifiedMs } = await storage.fs.stat(path);
         if (expiryNow(this.#options) - modifiedMs <= maxAgeMs) continue;
         await storage.fs.remove(path);
@@ -118,13 +123,18 @@ export class DiscardedRecords {
    * Copies the records to one file per segment and returns the file paths, or undefined if there is not enough disk
    * space.
    */
-  async #copy(tails: readonly Tail[], bytes: number, isLoss: boolean): Promise<string[] | undefined> {
+  async #copy(
+    tails: readonly Tail[],
+    bytes: number,
+    isLoss: boolean,
+    mustSave: boolean,
+  ): Promise<string[] | undefined> {
     if (tails.length === 0) return [];
     const { storage } = this.#log;
     const { diskSpace } = this.#options;
     // Unless the records may have been committed, the copy is only a precaution. In that case, require free space of
     // twice the copy's size, so that enough remains for replication.
-    if (diskSpace?.hasSpaceFor(isLoss ? bytes : 2 * bytes) === false) return undefined;
+    if (diskSpace?.hasSpaceFor(mustSave ? bytes : 2 * bytes) === false) return undefined;
     diskSpace?.spend(bytes);
     const suffix = isLoss ? '.lost' : '.truncated';
     const paths: string[] = [];

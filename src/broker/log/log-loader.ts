@@ -71,6 +71,10 @@ const tailChunk = Buffer.alloc(4096);
 const ADVICE = 'A segment file was deleted or truncated; see "Damaged files" in docs/troubleshooting.md';
 const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
 
+function isDiscarded(name: string): boolean {
+  return /\.log\.(lost|truncated)/.test(name) && isLogFile(name);
+}
+
 class LogLoader {
   readonly #options: LogOptions;
   #logStartOffset: number;
@@ -89,6 +93,8 @@ class LogLoader {
   readonly #shortened = new Set<number>();
   /** Whether the manifest lists a segment after the last one that exists. */
   #lacksLastSegment = false;
+  /** The offset below which the manifest lists the segments as flushed. It may be ahead of the recovery point. */
+  #listedFlushedTo = 0;
   #wasRecovered = false;
   #hasLostRecords = false;
   /**
@@ -134,7 +140,9 @@ class LogLoader {
     const epochsVersion = this.#epochs.version;
     let logEndOffset: number;
     if (this.#segments.size === 0) {
-      logEndOffset = await this.#startAt(logStartOffset);
+      // A tiered log continues after its remote records.
+      const localStart = this.#options.config.tiering === null ? 0 : (this.#manifest?.facts?.localStartOffset ?? 0);
+      logEndOffset = await this.#startAt(Math.max(logStartOffset, localStart));
     } else {
       const isWhole = wasCleanlyClosed && this.#hasAllIndexes() && this.#areEpochsWhole;
       const cleanEnd = isWhole ? this.#findEnd() : undefined;
@@ -181,8 +189,8 @@ class LogLoader {
       snapshots: this.#snapshots,
       areEpochsDirty,
       hasLostRecords: this.#hasLostRecords,
-      discardedFiles: names.filter((name) => /\.log\.(lost|truncated)/.test(name) && isLogFile(name)),
-      holes: await Holes.load(this.#storage, names, this.#segments),
+      discardedFiles: names.filter(isDiscarded),
+      holes: await Holes.load(this.#storage, names, this.#segments, (offset) => this.#undecidedAt(offset)),
       manifest: this.#manifest,
       mayHaveGaps: this.#mayHaveGaps,
     };
@@ -251,6 +259,9 @@ class LogLoader {
       const segment = this.#segments.get(baseOffset);
       const next = this.#segments.higher(baseOffset)?.[1];
       if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
+      if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
+        this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
+      }
       const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
       if (isHead && this.#options.config.tiering !== null) await this.#recordLostHead(baseOffset);
       else if (segment === undefined && next === undefined) this.#lacksLastSegment = true;
@@ -331,12 +342,31 @@ class LogLoader {
     await this.#segments.get(offset)?.close();
     this.#indexed.delete(offset);
     const path = `${directory}/${segmentFileName(offset, '.log')}`;
-    const leaderEpoch = this.#epochs.epochFor(from) ?? -1;
+    const leaderEpoch = this.#epochBefore(nextOffset);
     await fs.replaceFile(path, Buffer.concat(emptyBatch({ offset, nextOffset, leaderEpoch })));
     // Retention goes by this time, because the segment has no timestamps.
     await fs.setModifiedMs(path, await next.lastModifiedMs());
     await this.#manifest?.unlist((baseOffset) => baseOffset === offset);
     return this.#addSegment(offset, await fs.exists(`${directory}/${segmentFileName(offset, '.txnindex')}`));
+  }
+
+  /**
+   * The leader epoch for the empty batch of a hole that ends at `nextOffset`. A follower that copied an earlier epoch
+   * would seem to diverge, and would truncate and refetch the batch forever.
+   */
+  #epochBefore(nextOffset: number): number {
+    return this.#epochs.epochFor(nextOffset - 1) ?? -1;
+  }
+
+  /** The first offset of the transactions that are open at `offset`, or `offset` if there are none. */
+  async #undecidedAt(offset: number): Promise<number> {
+    const producers = new ProducerState(this.#options.topicPartition);
+    await this.#loadProducers(offset, false, producers).catch((error: unknown) => {
+      // Further corruption before the hole stops readers by itself.
+      if (!(error instanceof KafkaError)) throw error;
+    });
+    const firsts = Array.from(producers.entries(), (entry) => entry.currentTransactionFirstOffset);
+    return firsts.reduce((least, first) => (first < 0 ? least : Math.min(least, first)), offset);
   }
 
   /**
@@ -444,8 +474,10 @@ class LogLoader {
       await segment.activate();
       await this.#storage.fs.syncDirectory(this.#storage.directory);
     }
-    await this.#removeSnapshotsWhere(() => true);
-    this.#producers.reset(offset);
+    const hasRemoteRecords = offset > this.#logStartOffset;
+    await this.#removeSnapshotsWhere((at) => !hasRemoteRecords || at !== offset);
+    if (hasRemoteRecords) await this.#loadProducers(offset, false);
+    else this.#producers.reset(offset);
     return offset;
   }
 
@@ -454,6 +486,12 @@ class LogLoader {
   get #mayHaveGaps(): boolean {
     const { wasCompacted, config } = this.#options;
     return this.#manifest?.facts?.mayHaveGaps === true || wasCompacted === true || config.cleanupPolicy.has('compact');
+  }
+
+  /** A manifest overrides the cleanup policy, which may have changed while a sealed segment was still unflushed. */
+  get #mayHaveGapsBetweenSegments(): boolean {
+    if (this.#manifest?.isMissing !== false) return this.#mayHaveGaps;
+    return this.#manifest.facts!.mayHaveGaps || this.#options.wasCompacted === true;
   }
 
   /**
@@ -469,7 +507,9 @@ class LogLoader {
 
   #isFlushed(offset: number): boolean {
     const { keptWrites, wasCleanlyClosed } = this.#options;
-    return keptWrites === true || wasCleanlyClosed === true || offset < this.#recoveryPoint;
+    return (
+      keptWrites === true || wasCleanlyClosed === true || offset < Math.max(this.#recoveryPoint, this.#listedFlushedTo)
+    );
   }
 
   /**
@@ -504,7 +544,7 @@ class LogLoader {
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
-      if (segment.baseOffset > nextOffset && (isShortened || !this.#mayHaveGaps)) {
+      if (segment.baseOffset > nextOffset && (isShortened || !this.#mayHaveGapsBetweenSegments)) {
         const where = `a file is missing before ${segment.path('.log')}`;
         const fault = isShortened ? 'missing segment' : 'gap';
         if (this.#decide(fault, nextOffset, where, segment.baseOffset - 1) === 'truncate') {
@@ -523,10 +563,12 @@ class LogLoader {
       this.#producers.advanceTo(segment.baseOffset);
       const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);
       nextOffset = recovered.nextOffset;
-      if (recovered.isCut) {
-        await this.#cutSegmentsFrom(segment.baseOffset + 1);
-        break;
-      }
+      if (recovered.isCut) break;
+    }
+    // The broker may have been killed before it had flushed the truncation for which it saved these records.
+    if (this.#names.some(isDiscarded)) {
+      await this.#segments.last()![1].sync();
+      await this.#storage.fs.syncDirectory(this.#storage.directory);
     }
     await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
     await this.#manifest?.unlist((baseOffset) => this.#shortened.has(baseOffset));
@@ -566,11 +608,17 @@ class LogLoader {
     const remedy = this.#decide(fault, at.offset, `byte ${at.position} of ${path}`);
     if (remedy === 'hole') {
       this.#hasLostRecords = true;
-      await this.#manifest?.unlist((baseOffset) => baseOffset === segment.baseOffset);
       const isTail = parts.length === 0;
       const kept = isTail
         ? [await keepBytes(segment, this.#storage, { ...at, end, suffix: '.damaged' })]
-        : await takeOut(segment, this.#storage, parts);
+        : await takeOut(
+            segment,
+            this.#storage,
+            parts.map((part) => ({
+              ...part,
+              leaderEpoch: Math.max(part.leaderEpoch, this.#epochBefore(part.nextOffset)),
+            })),
+          );
       if (isTail) await this.#storage.fs.syncDirectory(this.#storage.directory);
       const lostOffsets = isTail
         ? [`${at.offset} and above`]
@@ -587,6 +635,8 @@ class LogLoader {
       const valid = { position: part.end, end: parts[index + 1]?.position ?? end, offset: part.nextOffset };
       await this.#keep(segment, valid);
     }
+    // Remove the later segments first. After another crash, a compacted log would accept the gap before them.
+    await this.#cutSegmentsFrom(segment.baseOffset + 1);
     return false;
   }
 
@@ -602,10 +652,10 @@ class LogLoader {
   }
 
   /** Loads the producer state at `offset` from the latest valid snapshot and the batches after it. */
-  async #loadProducers(offset: number, wasCleanlyClosed: boolean): Promise<void> {
+  async #loadProducers(offset: number, wasCleanlyClosed: boolean, producers = this.#producers): Promise<void> {
     const { producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     await rebuildProducers({
-      producers: this.#producers,
+      producers,
       storage: this.#storage,
       segments: this.#segments,
       snapshots: this.#snapshots,
@@ -632,10 +682,12 @@ class LogLoader {
 
   async #removeSegmentsFrom(offset: number): Promise<void> {
     await this.#manifest?.unlist((baseOffset) => baseOffset >= offset);
-    for (const segment of [...this.#segments.values(offset)].reverse()) {
+    const removed = [...this.#segments.values(offset)].reverse();
+    for (const segment of removed) {
       this.#segments.delete(segment.baseOffset);
       await segment.remove();
     }
+    if (removed.length > 0) await this.#storage.fs.syncDirectory(this.#storage.directory);
   }
 
   async #removeSnapshotsWhere(shouldRemove: (offset: number) => boolean): Promise<void> {

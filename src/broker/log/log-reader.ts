@@ -97,7 +97,9 @@ export class LogReader {
 
   /** Consumers must not skip a hole unawares, and followers must not copy it. Coordinators read past it. */
   #holeAhead(from: number, { isolation, stopsAtHoles = false }: ReadLimits): Hole | undefined {
-    return isolation === 'logEnd' && !stopsAtHoles ? undefined : this.#log.holes.ahead(from);
+    return isolation === 'logEnd' && !stopsAtHoles
+      ? undefined
+      : this.#log.holes.ahead(from, isolation === 'lastStable');
   }
 
   /** The exclusive upper bound: only batches that end below this offset are returned. */

@@ -131,6 +131,7 @@ export class LogShortener {
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         await cut();
         await this.#endAt(offset);
+        await log.holes.truncateTo(target.lastSegmentOffset === undefined ? 0 : offset);
       });
       await log.saveManifest();
     } finally {
@@ -148,7 +149,6 @@ export class LogShortener {
     await this.producersAt(offset, log.producers);
     log.producers.onHighWatermark(log.highWatermark);
     await log.syncTruncation();
-    await log.holes.truncateTo(offset);
   }
 
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
@@ -230,6 +230,7 @@ export class LogShortener {
       await log.storage.fs.syncDirectory(log.storage.directory);
     }
     await log.saveManifest(deletable);
+    await log.holes.startAt(log.logStartOffset);
     await log.removeSegments(deletable);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;

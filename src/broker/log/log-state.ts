@@ -197,9 +197,10 @@ export class LogState {
   beforeTruncation(baseOffset: number, start: number): Promise<void> {
     return this.#manifestWrites.run(async () => {
       if (this.#manifest?.facts === undefined) return;
-      const { logStartOffset, mayHaveGaps, segments } = this.#facts();
+      const { logStartOffset, localStartOffset, mayHaveGaps, segments } = this.#facts();
       await this.#manifest.write({
         logStartOffset: Math.min(logStartOffset, start),
+        ...(localStartOffset !== undefined && localStartOffset <= baseOffset && { localStartOffset }),
         mayHaveGaps,
         segments: segments.filter(([offset]) => offset < baseOffset),
       });
@@ -214,14 +215,25 @@ export class LogState {
       const isFlushed = (all[at + 1]?.baseOffset ?? sealedAt) <= this.#recoveryPoint;
       return [[segment.baseOffset, isFlushed ? segment.sizeInBytes : 0]];
     });
-    return { logStartOffset: this.#logStartOffset, mayHaveGaps: this.#mayHaveGaps, segments };
+    const first = this.#config.tiering === null ? undefined : all.find((segment) => !this.#unlisted.has(segment));
+    return {
+      logStartOffset: this.#logStartOffset,
+      ...(first !== undefined && { localStartOffset: first.baseOffset }),
+      mayHaveGaps: this.#mayHaveGaps,
+      segments,
+    };
+  }
+
+  /** Whether the log needs a manifest but has none, as after an upgrade, a hand-over or a full disk. */
+  get lacksManifest(): boolean {
+    return this.#manifest?.isMissing === true && this.#unsavedFacts !== undefined;
   }
 
   /** Undefined if the manifest is up to date. A log with a single segment from offset 0 and no gaps needs none. */
   get #unsavedFacts(): LogFacts | undefined {
     if (this.#manifest === undefined) return undefined;
     const isPlain =
-      this.#segments.size === 1 && this.#logStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
+      this.#segments.size === 1 && this.localStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
     if (isPlain && this.#manifest.facts === undefined) return undefined;
     const facts = this.#facts();
     return this.#manifest.has(facts) ? undefined : facts;
@@ -312,7 +324,10 @@ export class LogState {
 
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
-    await this.removeSegments([...this.#segments.values(offset + 1)].reverse());
+    const removed = [...this.#segments.values(offset + 1)].reverse();
+    await this.removeSegments(removed);
+    // If they came back after the last segment has been cut, a compacted log would accept the gap before them.
+    if (removed.length > 0) await this.storage.fs.syncDirectory(this.storage.directory);
     this.#active = this.#segments.last()![1];
     await this.activate();
   }

@@ -66,8 +66,8 @@ export class Log {
     // broker process. If `flush.messages` requires it, flush them before serving them. If the flush fails, the returned
     // log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
-    // List the segments that recovery has changed again.
-    if (log.hasLostRecords) await log.saveManifest().catch(() => {});
+    // List the segments that recovery has changed, or that no manifest protects yet.
+    if (log.hasLostRecords || log.lacksManifest) await log.saveManifest().catch(() => {});
     return log;
   }
 
@@ -424,6 +424,11 @@ export class Log {
    */
   incrementLogStartOffset(offset: number): void {
     this.#shortener.incrementLogStartOffset(offset);
+  }
+
+  /** See `LogState.lacksManifest`. */
+  get lacksManifest(): boolean {
+    return this.#state.lacksManifest;
   }
 
   /** Makes the log start offset durable. Rejects with KAFKA_STORAGE_ERROR, but stays online, if the disk is full. */

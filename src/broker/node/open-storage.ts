@@ -171,6 +171,8 @@ function openLogs(
           directories.includes(directoryId) ? [{ topic, topicId, partition }] : [],
         ),
       ),
+    isInSync: ({ topicId, topicPartition: { partition } }) =>
+      metadata.image().topicsById.get(topicId)?.partitions.get(partition)?.isr.includes(config.nodeId) === true,
     assignedDirectory: (topicId, { partition }) => {
       const registration = metadata.image().topicsById.get(topicId)?.partitions.get(partition);
       return registration?.directories[registration.replicas.indexOf(config.nodeId)];

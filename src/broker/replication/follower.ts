@@ -2,7 +2,7 @@
  * A partition's follower role during one leader epoch: it replicates the leader's log. The fetcher sends `nextFetch` to
  * the leader and passes the response to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one partition.
  */
-import { startAtFirstBatch } from '../log/directories/log-copy.ts';
+import { appendCopied } from '../log/directories/log-copy.ts';
 import type { Log } from '../log/log.ts';
 import type { LocalStart } from '../log/remote-part.ts';
 
@@ -22,6 +22,8 @@ interface Replica {
   readonly log: Log;
   /** Whether the replica is eligible for a clean election: it is in the ISR or the ELR. */
   readonly mayBeElected: boolean;
+  /** Whether the leader is the only member of the ISR. */
+  readonly isLeaderAlone?: boolean;
   /** The leader epoch of the last unclean election, if this broker knows of one. */
   readonly uncleanEpoch?: number | undefined;
 }
@@ -60,7 +62,9 @@ export class Follower {
       // Truncating can lose records only if there has been an unclean election, because a cleanly elected leader has
       // all committed records.
       const isLoss = this.#precedesUncleanElection(log.damagedFrom);
-      await log.truncateTo(log.damagedFrom, { reason: 'it is damaged at that offset and will be refetched', isLoss });
+      const mustSave = isLoss || this.#replica.isLeaderAlone === true;
+      const reason = 'it is damaged at that offset and will be refetched';
+      await log.truncateTo(log.damagedFrom, { reason, isLoss, mustSave });
     }
     if (log.latestEpoch() === undefined && log.logEndOffset > log.highWatermark) {
       await this.#truncate(log.highWatermark, 'it has no leader epochs to compare with the leader');
@@ -106,8 +110,7 @@ export class Follower {
       return;
     }
     if (records.length > 0 && !isOutdated) {
-      await startAtFirstBatch(log, records);
-      await log.appendAsFollower(records, this.leaderEpoch);
+      await appendCopied(log, records, this.leaderEpoch);
     }
     if (this.#isOver) return;
     // Apply the high watermark even if the response's records were out of date, because the leader sends each high

@@ -134,6 +134,10 @@ export class Partition {
     return this.isInSync || this.#registration.elr.includes(localBrokerId);
   }
 
+  get isLeaderAlone(): boolean {
+    return this.#registration.isr.length < 2;
+  }
+
   /** The leader epoch of the last unclean election, if this broker knows of one. */
   get uncleanEpoch(): number | undefined {
     return this.#uncleanEpoch?.();

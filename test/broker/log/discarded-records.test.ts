@@ -59,3 +59,22 @@ it('a full disk prevents the truncation of committed records, which must be save
   await log.truncateTo(1, { ...LOSS, isLoss: false });
   expect([log.logEndOffset, namesIn(fs, /truncated/)]).toEqual([1, []]);
 });
+
+it.each([
+  [true, 6],
+  [false, 2],
+])(
+  'a full disk prevents the repair of a hole only if the leader is alone in the ISR (%s)',
+  async (isLeaderAlone, end) => {
+    const { log: intact, fs } = await filled();
+    await intact.close();
+    await fs.remove(`${DIRECTORY}/00000000000000000002.log`);
+    const { log } = await openLog(
+      { segmentBytes: 150 },
+      { fs, isNew: false, wasCleanlyClosed: false, keptWrites: true },
+    );
+    fs.inject({ operation: 'write', path: /truncated/, code: 'ENOSPC' });
+    await new Follower({ log, mayBeElected: false, isLeaderAlone }, 1, () => {}).begin().catch(() => {});
+    expect([log.isOffline, log.logEndOffset]).toEqual([false, end]);
+  },
+);

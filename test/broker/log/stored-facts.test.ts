@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
+import { appendCopied } from '../../../src/broker/log/directories/log-copy.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
@@ -40,6 +41,26 @@ async function offsetsOf(log: Log): Promise<number[]> {
 }
 
 describe('a lost segment', () => {
+  it('is noticed after a crash, although the log had no manifest at the previous startup', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove('/a/orders-0/.samsa-manifest');
+    await open();
+    fs.crash();
+    await fs.remove(segment(0));
+    expect((await open()).get(ORDERS)).toMatchObject({ logStartOffset: 0, damagedFrom: 0 });
+  });
+
+  it('does not stop a follower that has a part of it, once the operator has accepted the loss', async () => {
+    const [leader, follower] = [await threeSegments(), await threeSegments()];
+    await leader.logs.close();
+    await leader.fs.remove(segment(2));
+    await follower.log.truncateTo(3);
+    const { records } = await (await leader.open()).get(ORDERS)!.read(3, { ...CONSUMER, isolation: 'logEnd' });
+    await appendCopied(follower.log, Buffer.concat(records));
+    expect([await offsetsOf(follower.log), follower.log.logEndOffset]).toEqual([[0, 1, 2], 4]);
+  });
+
   it.each([
     [0, [2, 3, 4, 5]],
     [2, [0, 1, 4, 5]],

@@ -62,6 +62,8 @@ export function formatEpochs(entries: readonly EpochEntry[]): string {
 }
 
 export function parseEpochs(text: string, path: string): EpochEntry[] {
+  // The file has no checksum, and its last offset would still be a number without its last digits.
+  if (text !== '' && !text.endsWith('\n')) throw new CheckpointError(`${path}: the last line is incomplete`);
   return parse(text, path, /^(\d+) (\d+)$/, ([epoch, startOffset]) => ({
     epoch: Number(epoch),
     startOffset: Number(startOffset),

@@ -47,6 +47,8 @@ const NO_ID = '0'.repeat(32);
 export class FutureLogs {
   readonly #options: FutureLogsOptions;
   readonly #held = new Map<string, HeldLog>();
+  /** The removals of replaced logs, which occupy their partition's path until they end. */
+  readonly #leaving = new Map<string, Promise<void>>();
 
   constructor(options: FutureLogsOptions) {
     this.#options = options;
@@ -115,7 +117,7 @@ export class FutureLogs {
   /** Cancels the partition's move between log directories, if one is in progress. */
   async end(tp: TopicPartition): Promise<void> {
     const held = this.get(tp);
-    if (held === undefined) return;
+    if (held === undefined) return this.#leaving.get(partitionName(tp));
     this.#held.delete(partitionName(tp));
     await this.#discard(held);
   }
@@ -200,7 +202,9 @@ export class FutureLogs {
       onSwapped(log);
       return log;
     });
-    await this.#discard(current);
+    const leaving = this.#discard(current).finally(() => this.#leaving.delete(name));
+    this.#leaving.set(name, leaving);
+    await leaving;
   }
 
   async #assignBack({ log, home }: HeldLog, assign: SwapSteps['assign']): Promise<void> {

@@ -1,6 +1,7 @@
 /** Copies one log to another, batch by batch, while appends continue. */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { Log } from '../log.ts';
+import { emptyBatch } from '../recovery/damage.ts';
 
 const READ_BYTES = 1024 ** 2;
 /** A copy that lags by at most this many bytes counts as nearly caught up. */
@@ -59,9 +60,7 @@ export class LogCopy {
       isolation: 'logEnd',
     });
     if (sizeInBytes === 0) throw new Error(`${from.directory} has no batch at offset ${to.logEndOffset}`);
-    const joined = Buffer.concat(records);
-    await startAtFirstBatch(to, joined);
-    await to.appendAsFollower(joined);
+    await appendCopied(to, Buffer.concat(records));
     return sizeInBytes;
   }
 
@@ -94,14 +93,20 @@ export class CopyOutdated extends Error {
   override readonly name = 'CopyOutdated';
 }
 
-/**
- * After DeleteRecords, a log may start in the middle of a batch. An empty copy must then start at the batch's base
- * offset, because a segment cannot contain offsets below its base offset.
- */
-export async function startAtFirstBatch(copy: Log, records: Buffer): Promise<void> {
-  if (copy.logStartOffset < copy.logEndOffset) return;
+/** Appends the batches that another log returned for a read at the end of `copy`. The first may start before that. */
+export async function appendCopied(copy: Log, records: Buffer, leaderEpoch?: number): Promise<void> {
   const [first] = batches(records);
-  if (first !== undefined && first.baseOffset < copy.logEndOffset && first.lastOffset >= copy.logEndOffset) {
-    await copy.truncateFullyAndStartAt(first.baseOffset);
+  const offset = copy.logEndOffset;
+  let bytes = records;
+  if (first !== undefined && first.baseOffset < offset && first.lastOffset >= offset) {
+    // After DeleteRecords, a log may start in the middle of a batch. An empty copy must then start at the batch's base
+    // offset, because a segment cannot contain offsets below its base offset.
+    if (copy.logStartOffset >= offset) await copy.truncateFullyAndStartAt(first.baseOffset);
+    else if (first.count === 0 && first.isValid()) {
+      // The copy ends inside a hole whose loss was accepted. It keeps its own records, and skips only the rest.
+      const rest = emptyBatch({ offset, nextOffset: first.nextOffset, leaderEpoch: first.partitionLeaderEpoch });
+      bytes = Buffer.concat([...rest, records.subarray(first.sizeInBytes)]);
+    }
   }
+  await copy.appendAsFollower(bytes, leaderEpoch);
 }

@@ -41,6 +41,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly assignedDirectory?: (topicId: string, topicPartition: TopicPartition) => string | undefined;
   /** Returns the logs that the metadata assigns to a directory. */
   readonly assignedLogs?: (directoryId: string) => readonly TopicIdPartition[];
+  /** Whether this broker's replica is in the ISR. Default: true. */
+  readonly isInSync?: (log: { readonly topicId: string; readonly topicPartition: TopicPartition }) => boolean;
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
   /** `samsa.mirror.max.aborted.transactions`. */

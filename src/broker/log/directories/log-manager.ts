@@ -370,6 +370,8 @@ export class LogManager {
     let count = 0;
     await this.#forEachOpen(async (log) => {
       if (!log.config.cleanupPolicy.has('compact')) count += await log.deleteOldSegments();
+      // A full disk is no reason to stop, and any other failure has taken the log offline.
+      if (log.lacksManifest) await log.saveManifest().catch(() => {});
     });
     return count;
   }
@@ -444,7 +446,9 @@ export class LogManager {
     });
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
     tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', async () => {
-      for (const log of this.all()) if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire();
+      for (const log of this.all()) {
+        if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire(this.#options.isInSync?.(log) ?? true);
+      }
       for (const log of this.all()) if (!log.holes.isEmpty && !log.isClosed) await log.holes.forgetAccepted();
       await this.#directories.forEachOnline((home) => home.forgetDeletedFiles());
     });

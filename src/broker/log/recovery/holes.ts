@@ -17,6 +17,11 @@ export interface Hole {
   readonly from: number;
   /** Exclusive. It equals `from` if the end of the log was lost, because those offsets are used again. */
   readonly to: number;
+  /**
+   * The first offset of the transactions that are open at the hole, or else `from`. Their markers may be lost, so
+   * `read_committed` consumers stop here.
+   */
+  readonly undecidedFrom: number;
 }
 
 export class Holes {
@@ -24,11 +29,15 @@ export class Holes {
   /** Sorted by offset. */
   #all: readonly Hole[];
 
-  /** @param names the files in the log's directory */
+  /**
+   * @param names the files in the log's directory
+   * @param undecidedAt returns `Hole.undecidedFrom` for a hole at the given offset
+   */
   static async load(
     storage: LogStorage,
     names: readonly string[],
     segments: ReadonlyOrderedMap<number, Segment>,
+    undecidedAt: (offset: number) => Promise<number>,
   ): Promise<Holes> {
     const all: Hole[] = [];
     for (const file of names) {
@@ -36,7 +45,8 @@ export class Holes {
       if (from === undefined) continue;
       // The lost oldest segments of a tiered log have no empty batch.
       const segment = segments.floor(from)?.[1];
-      all.push({ file, from, to: segment === undefined ? segments.first()![0] : await endOfHole(segment, from) });
+      if (segment === undefined) all.push({ file, from, to: segments.first()![0], undecidedFrom: from });
+      else all.push({ file, from, to: await endOfHole(segment, from), undecidedFrom: await undecidedAt(from) });
     }
     return new Holes(
       storage,
@@ -58,14 +68,22 @@ export class Holes {
     return this.#all.filter(({ from, to }) => from >= offset || to > offset);
   }
 
-  /** The first hole that a consumer at `offset` would run into. */
-  ahead(offset: number): Hole | undefined {
-    return this.isEmpty ? undefined : this.#all.find(({ from, to }) => to > from && to > offset);
+  /** The first hole that a consumer at `offset` would run into. For `read_committed`, it starts at `undecidedFrom`. */
+  ahead(offset: number, isReadCommitted = false): Hole | undefined {
+    if (this.isEmpty) return undefined;
+    const all = isReadCommitted ? this.#all.map((hole) => ({ ...hole, from: hole.undecidedFrom })) : this.#all;
+    return all.filter(({ from, to }) => to > from && to > offset).sort((a, b) => a.from - b.from)[0];
   }
 
   /** Forgets the holes that a truncation to `offset` has removed, since those offsets are fetched again. */
   truncateTo(offset: number): Promise<void> {
     return this.remove(this.from(offset));
+  }
+
+  /** Forgets the holes that are entirely below the log start offset. Without their segments, their end is unknown. */
+  startAt(offset: number): Promise<void> {
+    const kept = this.from(offset);
+    return this.remove(this.#all.filter((hole) => !kept.includes(hole)));
   }
 
   /** Deletes the files of holes whose records have another copy. */
@@ -95,8 +113,9 @@ export class Holes {
 }
 
 /** The error for a reader that has reached a hole in the partition `name`. */
-export function lostIn(name: string, { from, to }: Hole): KafkaError {
-  const lost = `offsets ${from} to ${to - 1} of ${name} were lost to disk damage`;
+export function lostIn(name: string, { file, from, to }: Hole): KafkaError {
+  const what = from === offsetOfKept(file, '.damaged') ? 'were' : 'have transactions whose outcome was';
+  const lost = `offsets ${from} to ${to - 1} of ${name} ${what} lost to disk damage`;
   return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/troubleshooting.md`);
 }
 

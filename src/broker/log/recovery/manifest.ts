@@ -10,6 +10,8 @@ import type { LogStorage } from '../segments/segment-files.ts';
 
 export interface LogFacts {
   readonly logStartOffset: number;
+  /** For a tiered log, the offset below which the local segments were removed on purpose. */
+  readonly localStartOffset?: number;
   /** Whether compaction may have left gaps between offsets, on this replica or on one that it copied. */
   readonly mayHaveGaps: boolean;
   /** The segments that have records. `flushedBytes` is 0 until a segment is sealed and flushed. */
@@ -33,6 +35,11 @@ export class Manifest {
     return this.#facts;
   }
 
+  /** Whether the file is absent, corrupt or withdrawn, so that it lists no segments. */
+  get isMissing(): boolean {
+    return this.#facts === undefined || this.#isOutdated;
+  }
+
   /** @param names the files in the log's directory */
   load(names: readonly string[], logger: Logger): void {
     this.#isOutdated = names.includes(OUTDATED_MANIFEST);
@@ -54,7 +61,7 @@ export class Manifest {
   }
 
   has(facts: LogFacts): boolean {
-    return this.#facts !== undefined && !this.#isOutdated && formatChecked(facts) === formatChecked(this.#facts);
+    return !this.isMissing && formatChecked(facts) === formatChecked(this.#facts!);
   }
 
   /** @param replace writes the file; by default, durably */
