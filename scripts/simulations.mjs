@@ -13,6 +13,8 @@ export const simulations = {
   'disk-errors': { does: 'the same, but every file operation fails once', seeds: 8 },
   'damaged-files': { does: 'the same, but every segment is lost, shortened or corrupted', seeds: 24 },
   'hand-overs': { does: 'the same, but Apache Kafka or an earlier build has used the directories', seeds: 100 },
+  replica: { does: 'one log without a broker, crashed and damaged dozens of times in a row', seeds: 3000 },
+  outages: { does: 'three replicas stop one after another, and return with damaged logs', seeds: 1000 },
   storage: { does: 'a cluster with retention, compaction, moves, failed flushes and lost files', seeds: 1000 },
   balancing: { does: 'a cluster that balances itself, while brokers join, crash and are lost', seeds: 250 },
   tiered: { does: 'the same with tiered topics, and a store that fails', seeds: 1000 },

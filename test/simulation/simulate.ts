@@ -26,6 +26,8 @@ import {
   runDiskErrors,
   runHandOvers,
 } from './storage/crash-points.ts';
+import { runOutage } from './storage/run-outage.ts';
+import { runReplica } from './storage/run-replica.ts';
 import { runStorageCluster } from './storage/run-storage-cluster.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
@@ -42,6 +44,8 @@ const simulations: Readonly<Record<string, Simulation>> = {
   'disk-errors': runDiskErrors,
   'damaged-files': runDamagedFiles,
   'hand-overs': runHandOvers,
+  replica: runReplica,
+  outages: runOutage,
   storage: runStorageCluster,
   balancing: runBalancing,
   tiered: runTieredCluster,

@@ -63,7 +63,12 @@ export class Checker {
    * check requires the same.
    */
   async check(): Promise<void> {
+    const workload = new Workload(this.#world, this.#ledger, () => this.#client, 1);
     await this.#checkTopics();
+    // A topic with the same name must not inherit anything from one whose deletion was interrupted.
+    for (const [name, { state, topicId }] of this.#ledger.topics) {
+      if (state === 'deleted' && topicId !== undefined) await workload.recreate(name);
+    }
     const places = existingPartitions(this.#ledger);
     await this.#checkCommits(places);
     const bounds = await this.#boundsOf(places);
@@ -71,7 +76,6 @@ export class Checker {
     if (this.#excuses.damaged !== undefined) return;
     // New writes must work. The transaction also ends any that was left open, unless the coordinator may have lost
     // the producer's epoch (ADR 0067).
-    const workload = new Workload(this.#world, this.#ledger, () => this.#client, 1);
     await workload.transact(true, this.#excuses.lostUnflushed === true ? 'another writer' : undefined);
     for (const place of places) await workload.produce(place);
     if (places.length > 0) await workload.commit(places[0]!);

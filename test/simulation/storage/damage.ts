@@ -95,7 +95,7 @@ export async function copyLog(disk: MemoryFileSystem, path: string, kind: 'dupli
 }
 
 /** Works on a copy, because the disk of a stopped machine does not respond. Written files get the time of `path`. */
-async function offline(
+export async function offline(
   disk: MemoryFileSystem,
   path: string,
   change: (copy: MemoryFileSystem) => Promise<void>,
@@ -106,7 +106,7 @@ async function offline(
   disk.forkFrom(copy);
 }
 
-function batchEnds(bytes: Buffer): number[] {
+export function batchEnds(bytes: Buffer): number[] {
   const ends: number[] = [];
   // A preallocated segment ends in zeros.
   for (let at = 0; at + 12 <= bytes.length && bytes.readInt32BE(at + 8) > 0; at = ends.at(-1)!) {

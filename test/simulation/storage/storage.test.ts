@@ -10,6 +10,8 @@ import { listOffsets } from '../../../src/client/offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
 import { runCrashPoints, runDamagedFiles, runDiskErrors, runHandOvers } from './crash-points.ts';
+import { runOutage } from './run-outage.ts';
+import { runReplica } from './run-replica.ts';
 import { runStorageCluster } from './run-storage-cluster.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -36,6 +38,14 @@ describe('a broker with two disks', () => {
 
 it('three replicas lose nothing to crashes, failed flushes and lost segment files', { tags: 'long' }, async () => {
   await runStorageCluster(1, 1);
+});
+
+it.each([1, 2, 3])('a log keeps its promises through dozens of crashes in a row (seed %i)', async (seed) => {
+  expect((await runReplica(seed)).faults['checked startups']).toBeGreaterThan(10);
+});
+
+it.each([2, 3])('an outage destroys no record that a disk still has (seed %i)', { tags: 'long' }, async (seed) => {
+  await runOutage(seed);
 });
 
 describe('a broker that crashes', () => {

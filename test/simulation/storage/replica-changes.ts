@@ -1,0 +1,128 @@
+/** What may happen to the files of a stopped replica: damage, lost metadata, and leftover copies. */
+import { basename, dirname } from 'node:path/posix';
+import { batches } from '../../../protocol/records/batch.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import type { World } from '../world.ts';
+import { batchEnds, offline } from './damage.ts';
+import type { DamagedRange, ReplicaModel } from './replica-model.ts';
+import { LOG_DIRS } from './workload.ts';
+
+export interface StoppedReplica {
+  readonly world: World;
+  readonly disk: MemoryFileSystem;
+  /** The partition directory. */
+  readonly directory: string;
+  readonly model: ReplicaModel;
+  readonly isGraceful: boolean;
+  /** Whether the machine was rebooted after a kill, so that nothing shows that the page cache reached the disk. */
+  readonly isRebooted: boolean;
+}
+
+const DERIVED = [/\.index$/, /\.timeindex$/, /\.txnindex$/, /\.snapshot$/, /^leader-epoch/, /^partition\.metadata$/];
+
+/** Makes a few random changes. Returns the offsets that may be lost, if any. */
+export async function changeStopped(replica: StoppedReplica): Promise<DamagedRange | undefined> {
+  const { world, disk, directory } = replica;
+  const logDirs = LOG_DIRS.map((logDir) => disk.startup.list(logDir).map(({ name }) => name));
+  // Leave an interrupted move alone, because it is not known which copy will be used.
+  const isAlone = logDirs.flat().filter((name) => /^replica-0($|.*-future$)/.test(name)).length === 1;
+  if (!isAlone || !(await disk.exists(`${directory}/partition.metadata`)) || world.chance(0.4)) return undefined;
+  let damaged: DamagedRange | undefined;
+  await offline(disk, `${directory}/partition.metadata`, async (copy) => {
+    const stopped = { ...replica, disk: copy };
+    if (world.chance(0.3)) await tearDerived(stopped);
+    const hasManifest = world.chance(0.7);
+    if (!hasManifest) await loseManifest(stopped);
+    if (world.chance(0.4)) damaged = await damageSegment(stopped, hasManifest);
+    else if (world.chance(0.2)) await leaveCopy(stopped);
+    await copy.syncDirectory(directory);
+  });
+  return damaged;
+}
+
+function namesIn({ disk, directory }: StoppedReplica, pattern: RegExp): string[] {
+  return disk.startup
+    .list(directory)
+    .flatMap(({ name }) => (pattern.test(name) ? name : []))
+    .sort();
+}
+
+async function tearDerived(replica: StoppedReplica): Promise<void> {
+  const { world, disk, directory, model } = replica;
+  const pattern = world.pick(DERIVED)!;
+  // Nothing local can replace the producer state and the epochs of records that are only in remote storage.
+  const isIrreplaceable = model.mostLocalStart > model.leastStart && /snapshot/.test(pattern.source);
+  for (const name of isIrreplaceable ? [] : namesIn(replica, pattern)) {
+    const path = `${directory}/${name}`;
+    world.tell(`tear ${path}`);
+    await disk.writeFile(path, (await disk.readFile(path)).subarray(0, -3), { sync: true });
+  }
+}
+
+/** As after an upgrade, or a hand-over from Apache Kafka. Only Kafka's own files then describe the log. */
+async function loseManifest(replica: StoppedReplica): Promise<void> {
+  const { world, disk, directory, model } = replica;
+  model.leastStart = Math.min(model.leastStart, model.exportedStart);
+  for (const name of namesIn(replica, /^\.samsa-manifest/)) {
+    world.tell(`lose ${directory}/${name}`);
+    await disk.remove(`${directory}/${name}`);
+  }
+}
+
+/** Copies the log to where an earlier move could have left it. */
+async function leaveCopy(replica: StoppedReplica): Promise<void> {
+  const { world, disk, directory } = replica;
+  const logDir = world.pick(LOG_DIRS)!;
+  const isFuture = logDir === dirname(directory) || world.chance(0.5);
+  const to = `${logDir}/${basename(directory)}${isFuture ? `.${world.random.bytes(16).toString('hex')}-future` : ''}`;
+  world.tell(`leave a copy in ${to}`);
+  replica.model.mayHaveOldCopy = true;
+  await disk.makeDirectory(to);
+  for (const name of namesIn(replica, /./)) {
+    await disk.replaceFile(`${to}/${name}`, await disk.readFile(`${directory}/${name}`));
+  }
+  await disk.syncDirectory(logDir);
+}
+
+async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Promise<DamagedRange | undefined> {
+  const { world, disk, directory, model, isGraceful, isRebooted } = replica;
+  const names = namesIn(replica, /\.log$/);
+  const name = world.chance(0.4) ? names.at(-1) : world.pick(names);
+  // Without a manifest, the only segment's name is also the only record of where the log starts.
+  if (name === undefined || (names.length === 1 && !hasManifest)) return undefined;
+  const path = `${directory}/${name}`;
+  const bytes = await disk.readFile(path);
+  const ends = batchEnds(bytes);
+  const batch = world.pick([...batches(bytes.subarray(0, ends.at(-1) ?? 0))]);
+  if (batch === undefined) return undefined;
+  const { start, sizeInBytes, baseOffset: from, nextOffset: to } = batch;
+  const next = names[names.indexOf(name) + 1];
+  const segmentEnd = next === undefined ? model.end : Number.parseInt(next, 10);
+  const isLast = next === undefined && start + sizeInBytes === ends.at(-1);
+  // Only the flushed offset of a graceful shutdown can contradict the last batch's offset, in a log without gaps.
+  const mayShift = !isLast || (isGraceful && !model.wasCompacted);
+  const damage = world.pick(['lose', 'shorten', 'payload', 'length', ...(mayShift ? ['offset'] : [])])!;
+  world.tell(`damage ${path} at offset ${from}: ${damage}`);
+  if (damage === 'lose') await disk.remove(path);
+  else if (damage === 'shorten') {
+    await disk.writeFile(path, bytes.subarray(0, start + (world.chance(0.5) ? 0 : 30)), { sync: true });
+  } else {
+    bytes[start + (damage === 'offset' ? 6 : damage === 'length' ? 10 : sizeInBytes - 2)]! ^= 0x40;
+    await disk.writeFile(path, bytes, { sync: true });
+  }
+  // A missing index makes startup validate the segment. Otherwise, the damage is left to readers and the scrub.
+  if (!isLast || damage === 'payload') await disk.remove(path.replace(/\.log$/, '.index'));
+  // The limits are those of docs/storage.md.
+  const baseOffset = Number.parseInt(name, 10);
+  const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));
+  return {
+    from: damage === 'lose' ? baseOffset : from,
+    to: !isFlushed ? model.end : damage === 'lose' || damage === 'shorten' ? segmentEnd : to,
+    isReported: isFlushed && hasManifest && !model.hadFullDisk && (isGraceful || segmentEnd < model.writtenTo),
+    needsCleanStart: isLast && damage === 'offset',
+  };
+}
+
+function isListedAsFlushed({ disk, directory }: StoppedReplica, baseOffset: number): boolean {
+  return new RegExp(`\\[${baseOffset},[1-9]`).test(String(disk.startup.readFile(`${directory}/.samsa-manifest`)));
+}

@@ -1,0 +1,359 @@
+/**
+ * Drives one replica's log as a follower would, without a broker around it. That is cheap enough for dozens of crashes
+ * per history, so it finds the bugs that need several in a row. Each startup is checked against a `ReplicaModel`.
+ */
+import { batches } from '../../../protocol/records/batch.ts';
+import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
+import { defaultCleanerConfig } from '../../../src/broker/log/compaction/log-cleaner.ts';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
+import { LogDirMoves } from '../../../src/broker/replication/log-dir-moves.ts';
+import type { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
+import { type FileOperation, MUTATIONS } from '../../../src/common/platform/files/memory-file-system.ts';
+import type { ProcessPorts, SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { World } from '../world.ts';
+import { type FaultCounts, loggerOf } from './crash-points.ts';
+import { changeStopped } from './replica-changes.ts';
+import { type DamagedRange, ReplicaModel } from './replica-model.ts';
+import { LOG_DIRS } from './workload.ts';
+
+const PLACE = { topic: 'replica', partition: 0 };
+const LIVES = 40;
+const SOON_MS = 20_000;
+const NEVER_MS = 1e9;
+const CLEANER = {
+  ...defaultCleanerConfig,
+  backoffMs: NEVER_MS,
+  dedupeBufferBytes: 4096,
+  ioBufferBytes: 4096,
+  maxIoBytesPerSecond: 1e6,
+};
+const TIERING = { isCopying: true, localRetentionMs: -1, copyLagMs: 0, copyLagBytes: 0 };
+const NO_REPLICAS = { get: () => ({ checkOnline() {} }), find() {} } as unknown as ReplicaManager;
+
+class Replica extends World {
+  readonly #machine: SimulatedMachine;
+  readonly #config: LogConfig;
+  readonly #mayCompact: boolean;
+  /** How often each kind of file operation has run. */
+  readonly #seen = new Map<string, number>();
+  #model = new ReplicaModel(this);
+  #ports!: ProcessPorts;
+  #logs!: LogManager;
+  #moves!: LogDirMoves;
+  /** The log directory that the metadata assigns. Its ID is its path. */
+  #assigned: string | undefined;
+  #fault: 'crash' | 'error' | undefined;
+  #mayFault = true;
+  /** Whether a startup has been checked since the last power failure, error or damage. */
+  #isSound = false;
+  #damaged: DamagedRange | undefined;
+  /** Repeats an interrupted reset, as the leader would demand. Until then, the log may have any suffix of its batches. */
+  #reset: (() => Promise<void>) | undefined;
+  checks = 0;
+
+  constructor(seed: number) {
+    super(seed);
+    this.#mayCompact = seed % 3 === 1;
+    this.#config = {
+      ...defaultLogConfig,
+      ...{ segmentBytes: 500, indexIntervalBytes: 100, fileDeleteDelayMs: 100, minCleanableDirtyRatio: 0.01 },
+      ...{ retentionMs: -1, retentionBytes: 2500, preallocate: this.chance(0.2) },
+      ...(this.chance(0.2) && { flushMessages: 1 }),
+      ...(seed % 3 === 2 && { tiering: { ...TIERING, localRetentionBytes: this.pick([1, 1500])! } }),
+    };
+    this.#machine = this.add('node1', async (ports) => {
+      this.#ports = ports;
+    });
+    this.#machine.disk.onOperation = (operation, path) => this.#mayStrike(operation, path);
+  }
+
+  /** Runs one process from its startup to a crash or a graceful shutdown, and then changes some of its files. */
+  async live(): Promise<void> {
+    const machine = this.#machine;
+    this.#fault = undefined;
+    this.start(machine);
+    let isOver = false;
+    const end = (failure?: unknown): void => {
+      isOver = true;
+      if (failure instanceof Violation || (failure !== undefined && this.#fault === undefined)) this.fail(failure);
+    };
+    this.#serve().then(() => end(), end);
+    await this.until('the process ends', () => isOver || this.#fault === 'crash', SOON_MS);
+    if (this.#fault === 'error') await this.run(50);
+    this.#mayFault = false;
+    machine.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
+    const isGraceful = this.#fault === undefined;
+    const losesPower = this.chance(0.5);
+    this.tell(losesPower ? 'power cut' : 'kill');
+    if (losesPower) {
+      machine.losePower();
+      this.#model.writtenTo = this.#model.flushedTo;
+    } else machine.kill();
+    const keptWrites = isGraceful || (!losesPower && this.#fault === 'crash');
+    this.#isSound &&= keptWrites;
+    if (isGraceful) this.#model.mayHaveOldCopy = false;
+    // Damage may now look like a lost write (docs/storage.md).
+    if (!keptWrites && this.#damaged !== undefined)
+      this.#damaged = { ...this.#damaged, to: this.#model.end, isReported: false };
+    if (this.#isSound && this.#reset === undefined && this.#assigned !== undefined) {
+      const isRebooted = !isGraceful && this.chance(0.3);
+      if (isRebooted) machine.disk.remount();
+      const stopped = { world: this, disk: machine.disk, model: this.#model, isGraceful, isRebooted };
+      this.#damaged = await changeStopped({ ...stopped, directory: `${this.#assigned}/replica-0` });
+      this.#isSound = this.#damaged === undefined;
+    }
+    this.#mayFault = this.#damaged?.needsCleanStart !== true;
+  }
+
+  /** Crashes after a file operation, or fails it. Rare kinds of operation are hit as often as common ones. */
+  #mayStrike(operation: FileOperation, path: string): void {
+    if (!this.#mayFault || this.#fault !== undefined || !MUTATIONS.has(operation)) return;
+    const kind = `${operation} ${path.replace(/[0-9a-f]{32}|\d+|^\/./g, '')}`;
+    const count = (this.#seen.get(kind) ?? 0) + 1;
+    this.#seen.set(kind, count);
+    if (!this.chance(0.2 / (count + 5))) return;
+    this.#fault = this.chance(0.15) ? 'error' : 'crash';
+    this.tell(`${this.#fault} at ${operation} ${path}`);
+    if (this.#fault === 'error') this.#machine.disk.inject({ operation, code: 'EIO', times: 1 });
+  }
+
+  async #serve(): Promise<void> {
+    // Stale metadata does not know the topic, so the log is set aside.
+    if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && !this.#hasDuplicate) {
+      this.#model.exportedStart = 0;
+      await (await this.#open(false)).close();
+    }
+    this.#logs = await this.#open(true);
+    if (this.#fault !== undefined) return;
+    await this.#create();
+    this.#moves = new LogDirMoves({
+      ...{ logs: this.#logs, replicas: NO_REPLICAS, clock: this.#ports.clock, logger: loggerOf(this) },
+      maxBytesPerSecond: () => 20_000,
+      assign: async ({ directoryId }) => {
+        this.#assigned = directoryId;
+        Object.assign(this.#model, { exportedStart: 0, mayHaveOldCopy: true });
+      },
+    });
+    await this.#reset?.();
+    await this.#check();
+    this.#moves.resume();
+    for (let left = this.count(0, 30); left > 0 && this.#fault === undefined; left--) await this.#step();
+    await this.#moves.stop();
+    await this.#logs.close();
+    const model = this.#model;
+    if (this.#fault === undefined)
+      Object.assign(model, { flushedTo: model.writtenTo, exportedStart: model.leastStart });
+  }
+
+  /** Whether a copy of the log was set aside. The metadata knew the topic then, and cannot have forgotten it since. */
+  get #hasDuplicate(): boolean {
+    const { startup } = this.#machine.disk;
+    const paths = LOG_DIRS.flatMap((logDir) => startup.list(logDir).map(({ name }) => `${logDir}/${name}`));
+    const idIn = (path: string): string => String(startup.readFile(`${path}/partition.metadata`));
+    const copies = paths.filter((path) => /(-0|-stray)$/.test(path) && idIn(path).includes(this.#model.topicId));
+    return copies.length > 1;
+  }
+
+  #open(isKnown: boolean): Promise<LogManager> {
+    const isCurrent = (topicId: string): boolean => isKnown && topicId === this.#model.topicId;
+    return LogManager.open({
+      ...{ ...this.#ports, dirs: LOG_DIRS, logger: loggerOf(this), cleaner: () => CLEANER },
+      ...{ offsetCheckpointIntervalMs: NEVER_MS, highWatermarkCheckpointIntervalMs: NEVER_MS },
+      directoryIds: new Map(LOG_DIRS.map((path) => [path, path])),
+      configFor: () => this.#currentConfig,
+      topicName: (topicId) => (isCurrent(topicId) ? PLACE.topic : undefined),
+      topicId: () => (isKnown ? this.#model.topicId : undefined),
+      assignedDirectory: (topicId) => (isCurrent(topicId) ? this.#assigned : undefined),
+      onDirectoryFailure: (_, error) => {
+        if (this.#fault === undefined) this.fail(new Violation(`offline without an I/O error: ${error.message}`));
+      },
+    });
+  }
+
+  get #currentConfig(): LogConfig {
+    return { ...this.#config, cleanupPolicy: new Set([this.#model.isCompacted ? 'compact' : 'delete'] as const) };
+  }
+
+  async #create(): Promise<void> {
+    await this.#logs.getOrCreate(PLACE, this.#model.topicId, this.#assigned);
+    this.#assigned = this.#logs.directoryId(PLACE);
+  }
+
+  get #log(): Log {
+    return this.#logs.get(PLACE)!;
+  }
+
+  async #check(): Promise<void> {
+    if (this.#fault !== undefined) return;
+    const model = this.#model;
+    const lostFrom = await model.check(this.#log, this.#damaged);
+    this.checks++;
+    if (this.#damaged !== undefined) {
+      // A follower refetches what it has lost.
+      const offset = Math.min(lostFrom ?? model.end, this.#log.logEndOffset);
+      await (offset <= this.#log.localStartOffset ? this.#restartAt(model.end + 1) : this.#truncateTo(offset));
+      this.#damaged = undefined;
+    }
+    model.writtenTo = model.end;
+    model.hadFullDisk = false;
+    this.#isSound = true;
+  }
+
+  async #step(): Promise<void> {
+    const model = this.#model;
+    const operations = [
+      [12, 'append', () => this.#append()],
+      [1, 'flush', () => this.#flush()],
+      [2, 'checkpoint', async () => void this.#logs.checkpointOffsets()],
+      [1, 'checkpoint high watermarks', async () => void this.#logs.checkpointHighWatermarks()],
+      [3, 'truncate', () => this.#truncateTo(this.#someBoundary())],
+      [1, 'restart', () => this.#restartAt(model.end + this.count(1, 5))],
+      [1, 'delete records', () => this.#deleteRecords()],
+      [3, 'clean up', () => this.#cleanUp()],
+      [1, 'clean up a full disk', () => this.#cleanUpFullDisk()],
+      [2, 'move', () => this.#moves.begin(PLACE, this.pick(LOG_DIRS)!)],
+      [2, 'change the cleanup policy', async () => this.#changePolicy()],
+      [1, 're-create', () => this.#recreate()],
+      [1, 'idle', () => this.#sleep(this.between([0, 150]))],
+    ] as const;
+    const [, name, run] = this.pick(operations.flatMap((each) => Array.from({ length: each[0] }, () => each)))!;
+    this.tell(`${name} (${this.#log.logStartOffset} to ${model.end})`);
+    await run();
+  }
+
+  /** Sleeps on the process's clock, so that a crash ends the history of this process. */
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#ports.clock.after(ms, resolve));
+  }
+
+  /** Runs `change`, and repeats it if a move has replaced the log in the meantime. */
+  async #onLog(change: (log: Log) => Promise<unknown>): Promise<void> {
+    const log = this.#log;
+    await change(log).catch((failure) => {
+      if (this.#log === log) throw failure;
+    });
+    if (this.#log !== log) await this.#onLog(change);
+  }
+
+  async #append(): Promise<void> {
+    const model = this.#model;
+    const bytes = Buffer.concat(Array.from({ length: this.count(1, 3) }, () => model.next().bytes));
+    await this.#log.appendAsFollower(bytes);
+    model.writtenTo = model.end;
+    if (this.#config.flushMessages === 1) model.flushedTo = model.end;
+  }
+
+  async #flush(): Promise<void> {
+    await this.#onLog((log) => log.flush());
+    this.#model.flushedTo = this.#model.writtenTo;
+  }
+
+  /** Returns the end of one of the last batches. */
+  #someBoundary(): number {
+    const model = this.#model;
+    const ends = model.batches.slice(-this.count(2, 12)).map(({ nextOffset }) => nextOffset);
+    const least = Math.max(model.mostStart, model.mostLocalStart);
+    return this.pick(ends.filter((offset) => offset > least)) ?? model.end;
+  }
+
+  async #truncateTo(offset: number): Promise<void> {
+    this.tell(`truncating to ${offset}`);
+    this.#model.mayEndAt(offset);
+    await this.#onLog((log) => log.truncateTo(offset, { reason: 'it diverges', isLoss: false }));
+    this.#model.endAt(offset);
+  }
+
+  /** Skips to `offset`, because the leader has deleted the earlier records or has them in remote storage only. */
+  async #restartAt(offset: number): Promise<void> {
+    const model = this.#model;
+    const isRemote = this.#config.tiering !== null && this.#damaged === undefined && this.chance(0.5);
+    while (isRemote && model.end < offset) model.next();
+    this.#reset = async () => {
+      const start = this.#model.mostStart;
+      await this.#onLog((log) => (isRemote ? this.#skipTiered(log, start) : log.truncateFullyAndStartAt(offset)));
+      if (!isRemote) Object.assign(model, { batches: [], end: offset, leastStart: offset, mostStart: offset });
+      // A tiered log's start offset cannot be told from its first segment.
+      if (this.#config.tiering === null) model.exportedStart = offset;
+      model.mostLocalStart = model.writtenTo = model.end;
+      this.#reset = this.#damaged = undefined;
+    };
+    await this.#reset();
+  }
+
+  #skipTiered(log: Log, logStartOffset: number): Promise<void> {
+    const { batches: all, end: offset } = this.#model;
+    const producers = new ProducerState(PLACE);
+    for (const batch of batches(Buffer.concat(all.map(({ bytes }) => bytes)))) producers.apply(batch);
+    const epochs = all.map(({ epoch, baseOffset }) => ({ epoch, startOffset: baseOffset }));
+    const producerSnapshot = encodeProducerSnapshot(producers.entries());
+    return log.tiered.startAt({ offset, logStartOffset, epochs, producerSnapshot });
+  }
+
+  async #deleteRecords(): Promise<void> {
+    const model = this.#model;
+    const offset = this.count(Math.min(this.#log.logStartOffset, model.end), model.end);
+    model.mostStart = Math.max(model.mostStart, offset);
+    await this.#onLog(async (log) => {
+      log.updateHighWatermark(log.logEndOffset);
+      log.incrementLogStartOffset(offset);
+      await log.saveManifest();
+    });
+    model.leastStart = Math.max(model.leastStart, offset);
+    await this.#logs.checkpointLogStarts();
+    if (this.#fault === undefined && this.#logs.futures.get(PLACE) === undefined) model.exportedStart = offset;
+  }
+
+  /** Applies retention or compaction to the batches below some high watermark. */
+  async #cleanUp(): Promise<void> {
+    const model = this.#model;
+    const log = this.#log;
+    const highWatermark = this.#someBoundary();
+    log.updateHighWatermark(highWatermark);
+    if (model.isCompacted) return void (await this.#logs.compact());
+    const bound = this.#config.tiering === null ? 'mostStart' : 'mostLocalStart';
+    const before = model[bound];
+    model[bound] = Math.max(before, highWatermark);
+    log.tiered.remote = { copiedUntil: (from: number) => Math.max(from, highWatermark) } as RemotePart;
+    await this.#logs.cleanup();
+    if (this.#fault === undefined) model[bound] = Math.max(before, log.localStartOffset);
+  }
+
+  /** Deleting sealed segments must work without free space. */
+  async #cleanUpFullDisk(): Promise<void> {
+    const { disk } = this.#machine;
+    const isBusy = this.#logs.futures.get(PLACE) !== undefined || this.#model.isCompacted;
+    if (isBusy || this.#config.tiering !== null) return;
+    // Let the background writes end.
+    await this.#sleep(100);
+    disk.capacityBytes = 0;
+    this.#model.hadFullDisk = true;
+    await this.#cleanUp();
+    disk.capacityBytes = Number.MAX_SAFE_INTEGER;
+  }
+
+  #changePolicy(): void {
+    const model = this.#model;
+    model.isCompacted = this.#mayCompact && !model.isCompacted;
+    model.wasCompacted ||= model.isCompacted;
+    this.#log.updateConfig(this.#currentConfig);
+  }
+
+  async #recreate(): Promise<void> {
+    if (!this.chance(0.4)) return;
+    this.#model = new ReplicaModel(this);
+    this.#assigned = undefined;
+    void this.#logs.delete([PLACE]);
+    await this.#create();
+  }
+}
+
+export async function runReplica(seed: number): Promise<FaultCounts> {
+  const replica = new Replica(seed);
+  for (let life = 0; life < LIVES; life++) await replica.live();
+  return { faults: { 'checked startups': replica.checks } };
+}
