@@ -147,11 +147,11 @@ export function featureRows(corpus) {
       await produce(target, users[1], topic, Array(8).fill([zstd(Array(30).fill(job))]));
       return (user) => receiveAll(target, user, topic, 40);
     }),
-    row('queues: alternating acknowledgements in 40 groups', 'POLICY_VIOLATION', async (target, topic) => {
-      const lastOffset = 17_999;
+    row('queues: alternating acknowledgements in 80 groups', 'POLICY_VIOLATION', async (target, topic) => {
+      const lastOffset = 9999;
       await produce(target, users[1], topic, [[zstd(Array(lastOffset + 1).fill(recordOf({})))]]);
       const { topicId } = (await target.request('Metadata', 12, { topics: [{ name: topic }] })).topics[0];
-      const groups = times(40, (i) => `q${i}`);
+      const groups = times(80, (i) => `q${i}`);
       for (const groupId of groups) {
         const topics = [{ topicName: topic, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
         await target.request('AlterShareGroupOffsets', 0, { groupId, topics });
@@ -177,7 +177,7 @@ export function featureRows(corpus) {
         }
         // One connection loads and acquires all ranges, and disconnects. Then 100 connections work on them together.
         await send(groups.map((group) => request('ShareFetch', group, 'm', 0, { ...all, maxWaitMs: 500 })));
-        const sessions = (i) => groups.slice(0, 10).map((group) => request('ShareFetch', group, `m${i}`, 0, one));
+        const sessions = (i) => groups.slice(0, 15).map((group) => request('ShareFetch', group, `m${i}`, 0, one));
         await Promise.all(times(100, (i) => send(sessions(i))));
         await sleep(3000);
         return codes;

@@ -66,9 +66,9 @@ export interface ClientPorts {
 /** Limits what a client accepts from its brokers, on all its connections together. */
 export interface ResponseGuard {
   /** See `ClientSocketOptions.onBuffered`. */
-  buffered(bytes: number): void;
+  buffered(bytes: number): boolean;
   /** Replaces `decodeResponse`. */
-  decode<Res extends Message>(response: Res, version: number, frame: Buffer): Promise<Decoded<Res>>;
+  decode<Res extends Message>(response: Res, version: number, frame: Buffer, request: object): Promise<Decoded<Res>>;
 }
 
 /** An API, as a pair of request and response schemas. */
@@ -236,11 +236,16 @@ export class BrokerConnection {
     body: Encodable<Req>,
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
-    return this.#decode(response, version, await this.#exchange(request, version, body, timeoutMs));
+    return this.#decode(response, version, await this.#exchange(request, version, body, timeoutMs), body);
   }
 
-  #decode<Res extends Message>(response: Res, version: number, frame: Buffer): Decoded<Res> | Promise<Decoded<Res>> {
-    return this.#guard?.decode(response, version, frame) ?? decodeResponse(response, version, frame);
+  #decode<Res extends Message>(
+    response: Res,
+    version: number,
+    frame: Buffer,
+    request: object = {},
+  ): Decoded<Res> | Promise<Decoded<Res>> {
+    return this.#guard?.decode(response, version, frame, request) ?? decodeResponse(response, version, frame);
   }
 
   async #exchange<Req extends Message>(

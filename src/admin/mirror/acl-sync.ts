@@ -90,6 +90,7 @@ export class AclSync {
     const existing = new Set(local.map(aclKey));
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
+    const withheldDenies = new Set<string>();
     let [comparisons, yieldedAt, chars] = [0, 0, 0];
     for (const acl of acls) {
       if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
@@ -100,6 +101,7 @@ export class AclSync {
         chars += copy.resourceName.length + copy.principal.length + copy.host.length;
         if (chars > MAX_COPIED_CHARS) break;
         if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
+        else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
       }
       if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
       if (copies.length <= MAX_COPIES && chars <= MAX_COPIED_CHARS && comparisons <= MAX_COMPARISONS) continue;
@@ -111,7 +113,9 @@ export class AclSync {
     }
     const keys = await mapInSlices(this.#source, copies, aclKey);
     const kept = new Set(keys);
-    const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
+    // A DENY stays for as long as what may be its replacement is not copied.
+    const isReplaced = (acl: Acl) => acl.permissionType === AclPermission.DENY && withheldDenies.has(acl.resourceName);
+    const revoked = previous.filter((acl) => !kept.has(aclKey(acl)) && !isReplaced(acl));
     const revoke = async (permission: number): Promise<void> => {
       const filters = revoked.filter(({ permissionType }) => permissionType === permission).map(filterFor);
       if (filters.length > 0) await deleteAcls(this.#destination, filters);

@@ -114,7 +114,9 @@ export class MetadataSync {
     const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
+    const slices = source.ports.scheduler?.slices().begin();
     for (const topic of topics) {
+      if (slices?.isOver) await slices.pause();
       if (isProtected || localTopic(topic.name)) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
     }
     const sync = {
@@ -183,7 +185,7 @@ export class MetadataSync {
 
   #checkPartitionCount(topics: readonly TopicDefinition[]): void {
     const counts = new Map(this.#ownTopics().map((name) => [name, this.#options.localTopic(name)!.partitions]));
-    for (const { name, partitions } of topics) counts.set(name, Math.max(partitions, counts.get(name) ?? 0));
+    for (const { name, partitions } of topics) counts.set(name, Math.max(partitions, counts.get(name) ?? 1));
     const total = [...counts.values()].reduce((sum, partitions) => sum + partitions, 0);
     if (total <= MAX_PARTITIONS) return;
     const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;

@@ -68,7 +68,7 @@ export function adaptConfigs(topic: string, source: ReadonlyMap<string, string>)
     const minimum = key.startsWith('segment.') ? /^\[(\d+),/.exec(findTopicKey(key)?.valid ?? '')?.[1] : undefined;
     if (!(Number(value) < Number(minimum))) continue;
     configs.set(key, minimum!);
-    changes.push(`${topic} has ${key}=${value}, which is raised to the minimum of ${minimum}`);
+    changes.push(`${topic} has ${key}=${Number(value)}, which is raised to the minimum of ${minimum}`);
   }
   return { configs, changes };
 }

@@ -73,7 +73,7 @@ export class MirrorCoordinator {
     this.#logger = ports.loggers.named('samsa.replication');
     this.#syncedAtMs = ports.clock.monotonic();
     this.#destination = destination.apart();
-    this.#guard = new SourceGuard(ports.scheduler);
+    this.#guard = new SourceGuard(ports);
     this.#source = source instanceof Error ? source : this.#connect(source);
     void this.#run();
   }
@@ -213,6 +213,7 @@ export class MirrorCoordinator {
     await promoteTopics(this.#destination, this.#topicNames(), async (topics) => {
       if (decision === undefined) return;
       [delayedMessages, missing, late] = await this.#copyDelayed(topics, decision);
+      leftBehind = ["the source's final end offsets could not be read, so it may have received more records"];
       const found = this.#leftBehind(topics, delayedMessages > 0 && missing === 0).then((sentences) => {
         leftBehind = sentences;
       });

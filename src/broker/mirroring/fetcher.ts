@@ -26,6 +26,7 @@ import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { integerKey } from '../../common/collections/safe-keys.ts';
 import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { Partition } from '../replication/partition.ts';
 import { PartitionCopy } from './partition-copy.ts';
@@ -40,6 +41,8 @@ const MAX_PARTITION_BYTES = 2 * 1024 ** 2;
  */
 const MIN_BYTES = 64 * 1024;
 const MAX_WAIT_MS = 250;
+/** A source that responds at once without records must not keep the broker busy. */
+const MIN_EMPTY_FETCH_MS = 50;
 const FIRST_BACKOFF_MS = 100;
 const MAX_BACKOFF_MS = 2_000;
 /** The last Fetch version that identifies topics by name, for sources without topic IDs. */
@@ -90,7 +93,7 @@ export class MirrorFetcher {
   constructor(ports: MirrorPorts, name: string, { cluster, definition }: MirrorSource, destination: Cluster) {
     this.#ports = ports;
     this.#name = name;
-    this.#guard = new SourceGuard(ports.scheduler);
+    this.#guard = new SourceGuard(ports);
     this.#source = cluster.apart({ guard: this.#guard });
     this.#lookups = this.#source.apart();
     this.#destination = destination;
@@ -154,7 +157,11 @@ export class MirrorFetcher {
       try {
         const metadata = await this.#lookups.metadata(topics.map(([topic]) => topic));
         const found = new Map(metadata.topics.map((topic) => [topic.name, topic]));
-        for (const [topic, copies] of topics) for (const copy of copies) assignLeader(copy, found.get(topic)!);
+        for (const [name, copies] of topics) {
+          const topic = found.get(name)!;
+          const partitions = new Map(topic.partitions.map((each) => [integerKey(each.partitionIndex), each]));
+          for (const copy of copies) assignLeader(copy, topic, partitions.get(copy.partition.topicPartition.partition));
+        }
       } catch (failure) {
         for (const copy of topics.flatMap(([, copies]) => copies)) copy.interrupt(reasonOf(failure));
       }
@@ -212,6 +219,7 @@ export class MirrorFetcher {
       // could be starved.
       const copies = [...led.splice(round % led.length), ...led];
       for (const copy of copies) copy.isBusy = true;
+      const [startMs, fetchedBytes] = [clock.monotonic(), this.#fetchedBytes];
       try {
         const link = await this.#source.broker(leaderId);
         await this.#permits.run(this.#closing.signal, () => this.#fetch(link, copies));
@@ -221,6 +229,8 @@ export class MirrorFetcher {
       for (const copy of copies) copy.isBusy = false;
       if (copies.every(isFetchable)) this.#retries = 0;
       else void this.#lookUpLeaders();
+      const earlyMs = Math.ceil(startMs + MIN_EMPTY_FETCH_MS - clock.monotonic());
+      if (earlyMs > 0 && this.#fetchedBytes === fetchedBytes) await this.#pause(earlyMs);
     }
     this.#fetching.delete(leaderId);
   }
@@ -283,10 +293,13 @@ function byTopicName(copies: Iterable<PartitionCopy>) {
   return groupByTopic(Array.from(copies, (copy) => [copy.partition.topicPartition.topic, copy] as const));
 }
 
-function assignLeader(copy: PartitionCopy, topic: TopicMetadata): void {
-  const { name, topicPartition } = copy.partition;
+function assignLeader(
+  copy: PartitionCopy,
+  topic: TopicMetadata,
+  found: TopicMetadata['partitions'][number] | undefined,
+): void {
+  const { name } = copy.partition;
   const error = errorOf(topic, `topic ${topic.name} of the source`);
-  const found = topic.partitions.find(({ partitionIndex }) => partitionIndex === topicPartition.partition);
   if (error?.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
     copy.missing(error.message);
   } else if (error !== null) {

@@ -8,18 +8,22 @@ import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
 import type { ResponseGuard } from '../../client/broker-connection.ts';
 import { Mutex } from '../../common/async/mutex.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { MirrorPorts } from './ports.ts';
 
 const MIB = 1024 ** 2;
 /** For the responses that have not arrived completely, on all connections together. */
 const MAX_BUFFERED_BYTES = 80 * MIB;
+/** What all connections may read in one event loop turn, apart from one more chunk each. */
+const MAX_TURN_BYTES = 2 * MIB;
 /** For the responses of one round, except fetched records, which have budgets of their own. */
 const MAX_ROUND_BYTES = 64 * MIB;
 const MAX_ROUND_ENTRIES = 1_000_000;
+/** A sync lists the groups twice. */
+const MAX_ROUND_GROUPS = 100_000;
 /** A response is processed in one step. */
 const MAX_RESPONSE_ENTRIES = 150_000;
 /** By field name. Each broker gets a connection, and the others are kept per connection or topic. */
-const MAX_LENGTHS: Readonly<Record<string, number>> = { brokers: 250, apiKeys: 300, configs: 1000, groups: 50_000 };
+const MAX_LENGTHS: Readonly<Record<string, number>> = { brokers: 250, apiKeys: 300, configs: 1000, states: 10_000 };
 /** By field name. Names are repeated in the keys of partitions, offsets and ACLs, but values are not. */
 const MAX_CHARS: Readonly<Record<string, number>> = {
   name: 255,
@@ -35,42 +39,67 @@ const DEFAULT_MAX_CHARS = 4096;
 const MAX_ERROR_CHARS = 400;
 
 export class SourceGuard implements ResponseGuard {
-  readonly #scheduler: Scheduler;
+  readonly #ports: Pick<MirrorPorts, 'clock' | 'scheduler'>;
   /** A response is counted only once it is decoded, so they are decoded one at a time. */
   readonly #decoding = new Mutex();
   #bufferedBytes = 0;
+  #turnBytes = 0;
   #roundBytes = 0;
   #roundEntries = 0;
+  #roundGroups = 0;
   #failure: KafkaError | undefined;
 
-  constructor(scheduler: Scheduler) {
-    this.#scheduler = scheduler;
+  constructor(ports: Pick<MirrorPorts, 'clock' | 'scheduler'>) {
+    this.#ports = ports;
   }
 
   /** Call it when nothing from earlier responses is kept. Once a round exceeds a limit, all its requests fail. */
   startRound(): void {
-    [this.#roundBytes, this.#roundEntries, this.#failure] = [0, 0, undefined];
+    [this.#roundBytes, this.#roundEntries, this.#roundGroups, this.#failure] = [0, 0, 0, undefined];
   }
 
-  buffered(bytes: number): void {
+  buffered(bytes: number): boolean {
     this.#bufferedBytes += bytes;
-    if (bytes > 0 && this.#bufferedBytes > MAX_BUFFERED_BYTES)
+    if (bytes <= 0) return true;
+    if (this.#bufferedBytes > MAX_BUFFERED_BYTES)
       this.#refuse(`more than ${MAX_BUFFERED_BYTES / MIB} MiB of unfinished responses`);
+    if (this.#turnBytes === 0) {
+      this.#ports.clock.nextTurn(() => {
+        this.#turnBytes = 0;
+      });
+    }
+    this.#turnBytes += bytes;
+    return this.#turnBytes <= MAX_TURN_BYTES;
   }
 
-  async decode<Res extends Message>(response: Res, version: number, frame: Buffer): Promise<Decoded<Res>> {
+  async decode<Res extends Message>(
+    response: Res,
+    version: number,
+    frame: Buffer,
+    request: object,
+  ): Promise<Decoded<Res>> {
     const isMetadata = response.name !== fetchResponse.name;
     if (isMetadata) this.#roundBytes += frame.length;
     if (this.#roundBytes > MAX_ROUND_BYTES)
       this.#refuse(`more than ${MAX_ROUND_BYTES / MIB} MiB of metadata in one sync; mirror fewer topics`);
     return this.#decoding.run(async () => {
       if (this.#failure !== undefined) throw this.#failure;
-      const slices = this.#scheduler.slices().begin();
+      const slices = this.#ports.scheduler.slices().begin();
       const body = await slices.run(decodeResponseInSteps(response, version, frame));
-      let entries = 0;
-      for (const _ of this.#check(body)) {
+      // A request that names no partitions asks for all of them.
+      const maxPartitions = partitionsIn(request) || MAX_RESPONSE_ENTRIES;
+      const seen = new Set<string>();
+      let [entries, partitions] = [0, 0];
+      for (const [field, path] of this.#check(body, '', '')) {
         if (++entries > MAX_RESPONSE_ENTRIES)
           this.#refuse(`more than ${MAX_RESPONSE_ENTRIES} entries in a ${response.name}`);
+        if (field === 'partitions' && ++partitions > maxPartitions)
+          this.#refuse(`unrequested partitions in a ${response.name}`);
+        if (field === 'groups' && response.name === 'ListGroupsResponse' && ++this.#roundGroups > MAX_ROUND_GROUPS)
+          this.#refuse(`more than ${MAX_ROUND_GROUPS / 2} groups`);
+        // Each repetition would get its own copy of what another response has for that name.
+        const isUnique = field === 'partitions' || (field === 'topics' && response.name === 'MetadataResponse');
+        if (isUnique && seen.size === seen.add(path).size) this.#refuse(`${path} twice in a ${response.name}`);
         if (entries % 256 === 0 && slices.isOver) await slices.pause();
       }
       if (isMetadata) this.#roundEntries += entries;
@@ -80,9 +109,13 @@ export class SourceGuard implements ResponseGuard {
     });
   }
 
-  /** Checks the lengths in a decoded struct, and shortens its error message. Yields once for each struct. */
-  *#check(struct: object): Generator<undefined, void> {
-    yield;
+  /**
+   * Checks the lengths in a decoded struct, and shortens its error message. Yields the field of each struct, and the
+   * topic and partition that it is about.
+   */
+  *#check(struct: object, inField: string, parent: string): Generator<readonly [field: string, path: string], void> {
+    const { name, topic, topicName, topicId, partitionIndex } = Object(struct);
+    const path = inField === 'partitions' ? `${parent}-${partitionIndex}` : name || topic || topicName || topicId || '';
     for (const [field, value] of Object.entries(struct)) {
       if (typeof value === 'string') {
         if (field === 'errorMessage') Object.assign(struct, { errorMessage: value.slice(0, MAX_ERROR_CHARS) });
@@ -90,15 +123,27 @@ export class SourceGuard implements ResponseGuard {
           this.#refuse(`a ${field} with ${value.length} characters`);
       } else if (Array.isArray(value)) {
         if (value.length > (MAX_LENGTHS[field] ?? value.length)) this.#refuse(`${value.length} ${field}`);
-        if (typeof value[0] === 'object') for (const each of value) yield* this.#check(each);
+        if (typeof value[0] === 'object') for (const each of value) yield* this.#check(each, field, path);
       } else if (value !== null && typeof value === 'object' && !ArrayBuffer.isView(value)) {
-        yield* this.#check(value);
+        yield* this.#check(value, field, path);
       }
     }
+    yield [inField, path];
   }
 
   #refuse(what: string): never {
     this.#failure ??= new KafkaError('POLICY_VIOLATION', `the source has sent ${what}`);
     throw this.#failure;
   }
+}
+
+/** The number of partitions that a request names. */
+function partitionsIn(struct: object): number {
+  let count = 0;
+  for (const [field, value] of Object.entries(struct)) {
+    if (!Array.isArray(value)) continue;
+    if (field === 'partitions') count += value.length;
+    else for (const each of value) if (typeof each === 'object') count += partitionsIn(each);
+  }
+  return count;
 }

@@ -6,9 +6,10 @@ import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf,
 
 /**
  * Members normally acquire whole log batches, even if that exceeds the in-flight record limit. A batch is split only if
- * the limit would be exceeded by more than this many records.
+ * the limit would be exceeded by more than this many records. That keeps librdkafka's batches of 10,000 whole, and
+ * bounds the runs that one operation passes over.
  */
-const MAX_RECORDS_BEYOND_LIMIT = 16_384;
+const MAX_RECORDS_BEYOND_LIMIT = 8192;
 /**
  * The minimum number of failed delivery attempts before a range of records is split up and redelivered in smaller
  * groups.

@@ -240,8 +240,10 @@ function lettersFor(
   if (original === undefined) return [withError];
   const headers = [
     // Drop any schedule header. A record written by a mirror or by Apache Kafka can have one, and it would cause the
-    // dead-letter batch to be delayed or rejected.
-    ...original.headers.filter((header) => !isDeadLetterHeader(header) && !isScheduleHeader(header)),
+    // dead-letter batch to be delayed or rejected. Also drop keys that are not UTF-8, which would triple in size.
+    ...original.headers.filter(
+      (header) => !isDeadLetterHeader(header) && !isScheduleHeader(header) && !header.key.includes('\uFFFD'),
+    ),
     ...withError.headers,
     { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
   ];

@@ -184,6 +184,8 @@ async function settingsOf(cluster: Cluster, name: string, count: typeof countDea
 
 /** A leader refuses to describe many more partitions at once. */
 const PARTITIONS_PER_REQUEST = 900;
+/** Each partition can have 10,000 states, and a mirror limits the size of a response. */
+const PARTITIONS_WITH_STATES = 12;
 
 /**
  * In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it.
@@ -211,11 +213,12 @@ export async function deliveriesOf(
     }
   };
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
+  const size = asksStates ? PARTITIONS_WITH_STATES : PARTITIONS_PER_REQUEST;
   if (asksStates) for (const error of leaderless.values()) throw error;
   await Promise.all(
     [...byLeader].map(async ([leader, led]) => {
-      for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST)
-        await ask(leader, led.slice(at, at + PARTITIONS_PER_REQUEST)).catch(asksStates ? undefined : unknown);
+      for (let at = 0; at < led.length; at += size)
+        await ask(leader, led.slice(at, at + size)).catch(asksStates ? undefined : unknown);
     }),
   );
   return found;

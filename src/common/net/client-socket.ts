@@ -29,8 +29,11 @@ export interface ClientSocketOptions {
   /** The maximum response size. Receiving a larger response closes the connection. */
   readonly maxFrameBytes: number;
   readonly memory?: ReceivingMemory | undefined;
-  /** Called with each change in the size of the incomplete response. It may throw for an increase, to close the connection. */
-  readonly onBuffered?: ((bytes: number) => void) | undefined;
+  /**
+   * Called with each change in the size of the incomplete response. For an increase, it may return false to pause reading
+   * until the next event loop turn, or throw to close the connection.
+   */
+  readonly onBuffered?: ((bytes: number) => boolean) | undefined;
 }
 
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
@@ -84,6 +87,7 @@ export class ClientSocket implements Receiver {
   readonly #peer: string;
   #splitter: FrameSplitter;
   readonly #onBuffered: ClientSocketOptions['onBuffered'];
+  readonly #clock: Clock;
   #reportedBytes = 0;
   readonly #readBuffer: Buffer;
   /**
@@ -96,7 +100,8 @@ export class ClientSocket implements Receiver {
   #failure: ConnectionError | undefined;
   #hasResponded = false;
 
-  private constructor(socket: Socket, peer: string, { maxFrameBytes, memory, onBuffered }: ClientSocketOptions) {
+  private constructor(socket: Socket, peer: string, { clock, maxFrameBytes, memory, onBuffered }: ClientSocketOptions) {
+    this.#clock = clock;
     this.#onBuffered = onBuffered;
     this.#socket = socket;
     this.#peer = peer;
@@ -215,7 +220,9 @@ export class ClientSocket implements Receiver {
   #report(bufferedBytes: number): void {
     const change = bufferedBytes - this.#reportedBytes;
     this.#reportedBytes = bufferedBytes;
-    this.#onBuffered?.(change);
+    if (this.#onBuffered?.(change) !== false) return;
+    this.#socket.pause();
+    this.#clock.nextTurn(() => this.#socket.resume());
   }
 
   #end(failure: ConnectionError): void {

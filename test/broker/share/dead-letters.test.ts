@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
@@ -201,6 +202,23 @@ it.each([
     expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(expected);
   }),
 );
+
+it('a header key that is not UTF-8 does not make its letter unreadable', () =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    const key = 'x'.repeat(6000);
+    const batch = buildBatch([
+      { timestamp: scene.world.time.now(), key: null, value: null, headers: [{ key, value: null }] },
+    ]);
+    batch.fill(0xff, batch.indexOf(key), batch.indexOf(key) + key.length);
+    // Setting a timestamp recomputes the checksum.
+    new BatchView(batch).setMaxTimestamp('CreateTime', scene.world.time.now() + 1);
+    await scene.world.broker.replicas.get({ topic: 'jobs', partition: 0 }).append(batch, 'client');
+    await rejectWith(scene, 0, 'failed');
+    await scene.world.sleep(1000);
+    const [letter] = await scene.read(DLQ);
+    expect(letter!.headers.filter(({ key }) => key.length > 100)).toEqual([]);
+  }));
 
 it('letters that repeat a long error are paced, even without copies or compression', () =>
   Scene.of({ group: GROUP }, async (scene) => {

@@ -19,6 +19,8 @@ export interface SourceContent {
   readonly topics: Readonly<Record<string, readonly Buffer[]>>;
   /** How many partitions each topic claims to have. Default: 1. */
   readonly partitions?: number;
+  /** The names in a listing of all topics. Default: those of `topics`. */
+  readonly listed?: readonly string[];
   /** How many brokers the source lists. The first `MAX_PORTS` have a port of their own. Default: 1. */
   readonly brokers?: number;
   /** Responses that lack their last byte, by the request's name. */
@@ -159,6 +161,32 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
     },
     problem: /too many group offsets/,
   }),
+  'a repeated topic': () => ({
+    topics: { data: [] },
+    listed: Array(10_000).fill('data'),
+    problem: /twice in a MetadataResponse/,
+  }),
+  'a repeated partition of a queue': () => ({
+    topics: { data: [] },
+    responses: {
+      ListGroupsRequest: () => ({ groups: [{ groupId: 'queue', groupType: 'share' }] }),
+      DescribeShareGroupOffsetsRequest: ({ asksLeader }: { asksLeader: boolean }) => {
+        const states = times(10_000, () => ({ firstOffset: -1 }));
+        const partitions = asksLeader ? [{ deliveries: {}, states }] : Array(4000).fill({});
+        return { groups: [{ groupId: 'queue', topics: [{ topicName: 'data', partitions }] }] };
+      },
+    },
+    problem: /data-0 twice/,
+  }),
+  'unrequested partitions': () => ({
+    topics: { _schemas: [] },
+    responses: {
+      ListOffsetsRequest: () => ({
+        topics: [{ name: 'data', partitions: times(20_000, (partitionIndex) => ({ partitionIndex, errorCode: 6 })) }],
+      }),
+    },
+    problem: /unrequested partitions/,
+  }),
   'too many brokers': () => ({
     topics: { data: [] },
     brokers: 10_000,
@@ -166,8 +194,8 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
   }),
   'too many groups': () => ({
     topics: { data: [] },
-    responses: { ListGroupsRequest: () => ({ groups: times(60_000, (i) => ({ groupId: `${i}` })) }) },
-    problem: /60000 groups/,
+    responses: { ListGroupsRequest: () => ({ groups: times(100_001, (i) => ({ groupId: `${i}` })) }) },
+    problem: /more than 50000 groups/,
   }),
   'unfinished responses from many brokers': () => ({
     topics: { data: [] },
@@ -186,6 +214,7 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
 export async function startSource({
   topics,
   partitions: partitionCount = 1,
+  listed = Object.keys(topics),
   brokers = 1,
   unfinished,
   responses,
@@ -221,7 +250,7 @@ export async function startSource({
     MetadataRequest: (request: { topics: Named[] | null }) => ({
       clusterId: 'hostile',
       brokers: times(brokers, (nodeId) => ({ nodeId, host: '127.0.0.1', port: ports[nodeId % ports.length] })),
-      topics: (request.topics?.map(({ name }) => name) ?? [...logs.keys()]).map((name) =>
+      topics: (request.topics?.map(({ name }) => name) ?? listed).map((name) =>
         logs.has(name)
           ? { name, partitions: times(partitionCount, (partitionIndex) => ({ partitionIndex, leaderId: 0 })) }
           : { name, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
@@ -230,18 +259,24 @@ export async function startSource({
     FindCoordinatorRequest: () => ({ host: '127.0.0.1', port: ports[0] }),
     DescribeConfigsRequest: ({ resources }: { resources: object[] }) => ({ results: resources }),
     DescribeAclsRequest: () => ({ errorCode: ErrorCode.SECURITY_DISABLED }),
-    ListOffsetsRequest: (request: { topics: (Named & { partitions: { timestamp: bigint }[] })[] }) => ({
+    ListOffsetsRequest: (request: {
+      topics: (Named & { partitions: { partitionIndex: number; timestamp: bigint }[] })[];
+    }) => ({
       topics: request.topics.map(({ name, partitions }) => ({
         name,
-        partitions: partitions.map(({ timestamp }) => ({ offset: timestamp === -1n ? endOf(name) : 0 })),
+        partitions: partitions.map(({ partitionIndex, timestamp }) => ({
+          partitionIndex,
+          offset: timestamp === -1n ? endOf(name) : 0,
+        })),
       })),
     }),
     FetchRequest: (request: {
-      topics: { topic: string; partitions: { fetchOffset: number; partitionMaxBytes: number }[] }[];
+      topics: { topic: string; partitions: { partition: number; fetchOffset: number; partitionMaxBytes: number }[] }[];
     }) => ({
       responses: request.topics.map(({ topic, partitions }) => ({
         topic,
-        partitions: partitions.map(({ fetchOffset, partitionMaxBytes }) => ({
+        partitions: partitions.map(({ partition, fetchOffset, partitionMaxBytes }) => ({
+          partitionIndex: partition,
           highWatermark: endOf(topic),
           logStartOffset: 0,
           records: read(topic, fetchOffset, partitionMaxBytes),

@@ -47,7 +47,7 @@ const MAX_BACKOFF_MS = 200;
 const WATCH_INTERVAL_MS = 250;
 /** The maximum number of calls per request, chosen to keep requests and responses well below their size limits. */
 const MAX_CALLS_PER_REQUEST = 500;
-/** A partition can have 20,000 state batches, and a response is decoded in one step. */
+/** A partition can have 12,000 state batches, and a response is decoded in one step. */
 const MAX_READS_PER_REQUEST = 4;
 
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([
