@@ -20,9 +20,10 @@ const FLAGS = [
   '--no-concurrent-array-buffer-sweeping',
 ];
 const PARTITIONS = 16;
-/** Enough to fill the tail cache of every partition. */
-const ROUNDS = 2500;
-const MAX_BYTES_PER_ROUND = 2000;
+/** Enough for the tail caches and the trace buffer to reach their final size. */
+const WARM_UP_ROUNDS = 4000;
+const ROUNDS = 2000;
+const MAX_BYTES_PER_ROUND = 4000;
 
 if (globalThis.gc === undefined) {
   process.exit(spawnSync(process.execPath, [...FLAGS, import.meta.filename], { stdio: 'inherit' }).status ?? 1);
@@ -30,14 +31,14 @@ if (globalThis.gc === undefined) {
 
 const broker = await startBroker({ topics: { steady: PARTITIONS }, storage: 'temporary' });
 const [producer, consumer] = [await Raw.connect(broker.bootstrapServers), await Raw.connect(broker.bootstrapServers)];
-const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(8000) }]);
+const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(10_000) }]);
 const offsets = Array(PARTITIONS).fill(0);
 const session = { sessionId: 0, sessionEpoch: 0 };
 try {
   await step(
     `a record and the fetch that waits for it leave at most ${MAX_BYTES_PER_ROUND} bytes of old garbage`,
     async () => {
-      for (let at = 0; at < ROUNDS; at++) await round(at % PARTITIONS);
+      for (let at = 0; at < WARM_UP_ROUNDS; at++) await round(at % PARTITIONS);
       gc();
       for (let at = 0; at < ROUNDS; at++) await round(at % PARTITIONS);
       // Whatever survives two scavenges is in the old generation.

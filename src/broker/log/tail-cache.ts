@@ -14,11 +14,14 @@ import { cutBatches, startOfBatch } from './segments/batch-walk.ts';
 /** The memory overhead of the JavaScript objects for each chunk. */
 const OVERHEAD_BYTES_PER_CHUNK = 256;
 /** The maximum size of the chunks that appends are copied into. Chunks start small and grow with the cache. */
-const MAX_CHUNK_BYTES = 64 * 1024;
+const MAX_CHUNK_BYTES = 32 * 1024;
 /** From this size on, the buffer of an append becomes a chunk, so that it need not be copied. */
 const MIN_UNCOPIED_BYTES = 16 * 1024;
-/** Readers get a copy of fewer bytes than this, so that a slow one does not keep a much larger chunk in memory. */
-const MIN_SHARED_BYTES = 4096;
+/**
+ * Readers get a copy of fewer bytes than this. A fetch is charged only for the bytes that it returns, but a stalled one
+ * keeps their whole chunk in memory.
+ */
+const MIN_SHARED_BYTES = MAX_CHUNK_BYTES / 4;
 /**
  * The maximum number of coordinator appends that are cached per log without being read. Only followers read these
  * appends. On a broker with no followers, the 150 coordinator partitions would otherwise slowly fill the whole cache.
@@ -147,9 +150,9 @@ export class TailCache {
       buffers.retain(records);
       return records;
     }
-    const memory = buffers.takeToKeep(
-      Math.max(length, Math.min(this.#sizeInBytes, MAX_CHUNK_BYTES, maxBytesPerLog >> 3)),
-    );
+    const wantedBytes = Math.min(this.#sizeInBytes, MAX_CHUNK_BYTES, maxBytesPerLog >> 3);
+    // The next appends probably have the same size, and then fill the chunk exactly.
+    const memory = buffers.takeToKeep(length * Math.max(1, Math.floor(wantedBytes / length)));
     memory.set(records);
     return memory;
   }

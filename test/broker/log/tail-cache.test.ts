@@ -122,7 +122,7 @@ describe('TailCache', () => {
   it('reuses its memory, but only after the last reader has released it', () => {
     const budget = new TailBudget(1e7, 1024 ** 2, new BufferPool({ overwriteFreed: 0xee }));
     const cache = new TailCache(budget);
-    const appended = (offset: number) => batch([`${offset % 10}`.repeat(8000)], { baseOffset: offset });
+    const appended = (offset: number) => batch([`${offset % 10}`.repeat(4500)], { baseOffset: offset });
     const memory = new Set<ArrayBufferLike>();
     let held: Buffer | undefined;
     for (let offset = 0; offset < 2000; offset++) {
@@ -134,17 +134,21 @@ describe('TailCache', () => {
       else budget.buffers.release(records!);
     }
     expect(held!.equals(appended(500))).toBe(true);
-    // 16 MB were appended.
+    // 18 MB were appended.
     expect([...memory].reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(2 * 1024 ** 2);
   });
 
-  it('gives readers a copy of a small batch, so that a stalled one holds little memory', () => {
-    const cache = new TailCache(new TailBudget());
-    for (let offset = 0; offset < 4000; offset += 2) {
-      cache.append(offset, offset + 2, at(offset));
-      expect(cache.buffers.owns(cache.read(offset, offset + 2, 1e6, true)!.records[0]!)).toBe(false);
-    }
-  });
+  it.each([50, 1500, 2500, 4000, 4500])(
+    'lets a reader of a key and value of %d bytes hold at most four times as much pooled memory',
+    (size) => {
+      const cache = new TailCache(new TailBudget());
+      for (let offset = 0; offset < 500; offset++) {
+        cache.append(offset, offset + 1, batch(['x'.repeat(size)], { baseOffset: offset }));
+        const [records] = cache.read(offset, offset + 1, 1e6, true)!.records;
+        if (cache.buffers.owns(records!)) expect(records!.buffer.byteLength).toBeLessThanOrEqual(4 * records!.length);
+      }
+    },
+  );
 
   it('returns what a list of the batches would, for any appends and reads', () => {
     const step = fc.record({
@@ -212,7 +216,7 @@ describe('TailCache', () => {
     const cache = new TailCache(new TailBudget());
     const kept = new Set<ArrayBufferLike>();
     for (let offset = 0; offset < 60; offset++) {
-      cache.append(offset, offset + 1, batch(['x'.repeat(offset % 3 === 0 ? 15_000 : 5000)], { baseOffset: offset }));
+      cache.append(offset, offset + 1, batch(['x'.repeat(offset % 3 === 0 ? 7500 : 4500)], { baseOffset: offset }));
       kept.add(cache.read(offset, offset + 1, 1e6, true)!.records[0]!.buffer);
     }
     // The pool rounds sizes up by at most a quarter.
