@@ -3,7 +3,8 @@
  * nightly tier, which draws new seeds. `npm test` runs a few fixed seeds of each.
  *
  * - `does`: a one-line description for the list of simulations
- * - `seeds`: how many seeds the nightly tier runs
+ * - `seeds`: how many seeds the nightly tier runs. It should check at least 50,000 crash states (about 3,400 per seed),
+ *   10,000 injected errors (about 2,200 per seed) and 1,000 `storage` histories.
  */
 export const simulations = {
   cluster: { does: 'clients, crashes, power failures and broken links', seeds: 5000 },

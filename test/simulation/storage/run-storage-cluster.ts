@@ -6,10 +6,11 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
+import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
-import { BrokerCluster, imageOf } from '../broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';
 import { Checker } from './check.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
@@ -23,7 +24,18 @@ const CLIENT = { 'request.timeout.ms': '2000', 'default.api.timeout.ms': '10000'
 const CLUSTER_SETTINGS = { 'log.cleaner.enable': 'true', 'min.insync.replicas': '2' };
 
 class StorageCluster extends BrokerCluster {
-  protected override readonly logger = loggerOf(this);
+  readonly #story = loggerOf(this);
+  /** The names of the partitions that have had an unclean election. */
+  readonly #electedUncleanly = new Set<unknown>();
+  protected override readonly logger: Logger = {
+    ...this.#story,
+    warn: (fields, message) => {
+      if (/unclean (leader )?election/.test(message) && 'partition' in fields)
+        this.#electedUncleanly.add(fields.partition);
+      this.#story.warn(fields, message);
+    },
+    child: () => this.logger,
+  };
   /** The machines whose current process has seen a failed flush. Only these may exit. */
   readonly #failedDisks = new Set<SimulatedMachine>();
   readonly #heals: (() => void)[] = [];
@@ -113,6 +125,23 @@ class StorageCluster extends BrokerCluster {
     await this.settled('the check ends', new Checker(this, ledger, this.newClient(), { damaged }).check(), CALM_MS);
   }
 
+  /**
+   * After an unclean election, a follower cannot know whether the records that it truncates were acknowledged, and
+   * reports them (ADR 0085). Call this once the checker has shown that none was: it deletes those files, as an operator
+   * would. A file whose batches are still part of the log is a false alarm, and stays.
+   */
+  async dismissDivergedRecords({ machine: { disk }, broker }: Node): Promise<void> {
+    for (const { name, log } of broker.replicas.all()) {
+      for (const path of this.#electedUncleanly.has(name) ? log.discarded.lostFiles : []) {
+        const [first] = batches(disk.startup.readFile(path)!);
+        const { baseOffset, partitionLeaderEpoch } = first!;
+        if (baseOffset < log.logEndOffset && log.epochForOffset(baseOffset) === partitionLeaderEpoch) continue;
+        this.tell(`the operator deletes ${path}`);
+        await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
+      }
+    }
+  }
+
   /** Checks that every replica of an uncompacted topic has all offsets, so that none depends on the leader's copy. */
   async checkReplicas(ledger: Ledger): Promise<void> {
     for (const { id, broker } of this.nodes) {
@@ -155,6 +184,7 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
   const check = async (): Promise<void> => {
     await world.settled('the check ends', new Checker(world, ledger, world.newClient()).check(), CALM_MS);
     await world.recover();
+    for (const node of world.nodes) await world.dismissDivergedRecords(node);
     await world.checkReplicas(ledger);
   };
   for (let round = 0; round < rounds; round++) {
