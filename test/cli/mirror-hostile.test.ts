@@ -7,7 +7,10 @@ import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { cli } from './commands/support.ts';
 import { samsa } from './mirror-support.ts';
 
-test.each(Object.keys(SOURCES))('a mirror reports or copies a source with %s', async (name) => {
+/** This one is only slow, which the suite measures. */
+const names = Object.keys(SOURCES).filter((name) => name !== 'schemas that are slow to compare');
+
+test.each(names)('a mirror reports or copies a source with %s', async (name) => {
   const { problem, ...content } = SOURCES[name]!();
   const source = await startSource(content);
   onTestFinished(source.close);

@@ -21,6 +21,7 @@ import {
   SystemTopics,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
 import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
@@ -523,11 +524,13 @@ async function planRestore(
   if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   const archived = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
   const selectsTopic = isWhole ? undefined : (topic: string) => names.has(topic);
-  const { records: schemas, notCopied } = selectSchemas(archived, localSchemas, {
-    selectsTopic,
-    isCopy: () => false,
-    copiesMode: true,
-  });
+  const { records: schemas, notCopied } = runToEnd(
+    selectSchemas(archived, localSchemas, {
+      selectsTopic,
+      isCopy: () => false,
+      copiesMode: true,
+    }),
+  );
   notCopied.forEach(account.note);
   return {
     isWhole,

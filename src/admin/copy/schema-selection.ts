@@ -38,14 +38,15 @@ interface Entry {
 const HARMLESS_TYPES: readonly unknown[] = ['NOOP', 'CONTEXT'];
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
-export function selectSchemas(
+/** Yields after each record, because parsing a registry can take seconds. */
+export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
   { selectsTopic, isCopy, copiesMode }: SchemaScope,
-): SchemaSelection {
-  const entries = source.flatMap(entryOf);
+): Generator<undefined, SchemaSelection> {
+  const entries = yield* entriesOf(source);
   const latest = byKey(entries);
-  const local = byKey(destination.flatMap(entryOf));
+  const local = byKey(yield* entriesOf(destination));
   const own = new Set<string>();
   // Registries serialize the same key differently, so a version is identified by its parsed key.
   const ownVersions = new Map<string, SchemaRecord>();
@@ -55,12 +56,13 @@ export function selectSchemas(
     ownVersions.set(`${version} ${subject}`, record);
   }
   const conflicts: SchemaRecord[] = [];
-  const selected = selectedSubjects(entries, selectsTopic);
+  const selected = yield* selectedSubjects(entries, selectsTopic);
   const deletedUpTo = new Map<string | null, number>();
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const skipped = new Set<string>();
   for (const [key, { type, subject, version, isLive, record }] of latest) {
+    yield;
     const ownVersion = type === 'SCHEMA' ? ownVersions.get(`${version} ${subject}`) : undefined;
     const current = ownVersion ?? local.get(key)?.record;
     const skip = (names: Set<string>, name: string): void => {
@@ -104,12 +106,16 @@ export function selectSchemas(
  * Returns all subjects except those named after an unselected topic, unless a selected subject refers to them. Any topic
  * may use a subject that is named after a record, or has a custom name.
  */
-function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['selectsTopic']): Set<string> {
+function* selectedSubjects(
+  entries: readonly Entry[],
+  selectsTopic: SchemaScope['selectsTopic'],
+): Generator<undefined, Set<string>> {
   const references = new Map<string, string[]>();
   for (const entry of entries) {
     if (entry.subject === null) continue;
     const known = getOrInsert(references, entry.subject, () => []);
     for (const reference of entry.references) known.push(reference);
+    yield;
   }
   const isSelected = (subject: string): boolean => {
     const name = QUALIFIED.exec(subject)?.[2] ?? subject;
@@ -122,12 +128,22 @@ function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['
   // The loop also visits the subjects that it adds.
   for (const subject of selected) {
     for (const reference of references.get(subject)!) if (references.has(reference)) selected.add(reference);
+    yield;
   }
   return selected;
 }
 
 function byKey(entries: readonly Entry[]): Map<string, Entry> {
   return new Map(entries.map((entry) => [entry.record.key, entry]));
+}
+
+function* entriesOf(records: readonly SchemaRecord[]): Generator<undefined, Entry[]> {
+  const entries: Entry[] = [];
+  for (const record of records) {
+    entries.push(...entryOf(record));
+    yield;
+  }
+  return entries;
 }
 
 /** Parses a record. Returns nothing for a malformed one, which is not copied. */

@@ -10,6 +10,7 @@ import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
+import { runInSlices } from './limits.ts';
 
 /**
  * The character limit for one batch. It keeps the batch below the default `max.message.bytes`, even if every character
@@ -57,7 +58,7 @@ export function addSchemas(
   let added = 0;
   return cluster.retrying(async () => {
     const found = await readTopic(cluster, topic);
-    const changes = missingRecords(source, found?.records ?? []);
+    const changes = await runInSlices(cluster, missingRecords(source, found?.records ?? []));
     if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
     let offset = found?.endOffset ?? 0;
@@ -88,12 +89,26 @@ async function readTopic(cluster: Cluster, topic: string) {
   return { records: collector.records, endOffset: offset };
 }
 
-function missingRecords(source: readonly SchemaRecord[], destination: readonly SchemaRecord[]): SchemaRecord[] {
+/** Yields after each record that it parses or hashes. */
+function* missingRecords(
+  source: readonly SchemaRecord[],
+  destination: readonly SchemaRecord[],
+): Generator<undefined, SchemaRecord[]> {
   const local = latestValues(destination);
-  const localIds = new Map([...local].flatMap(([key, value]) => schemaIn({ key, value }) ?? []).map(byId));
-  const history = new Set(source.map(({ key, value }) => textKey(`${key}\n${value}`)));
+  const localIds = new Map<string, string>();
+  for (const [key, value] of local) {
+    const schema = schemaIn({ key, value });
+    if (schema !== undefined) localIds.set(schema.id, schema.content);
+    yield;
+  }
+  const history = new Set<string>();
+  for (const { key, value } of source) {
+    history.add(textKey(`${key}\n${value}`));
+    yield;
+  }
   const missing: SchemaRecord[] = [];
   for (const [key, value] of latestValues(source)) {
+    yield;
     const current = local.get(key) ?? null;
     if (current === value) continue;
     // If this cluster's current value appears in the source's history, it came from an earlier copy and may be
@@ -154,10 +169,6 @@ function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
 export function areInConflict(one: SchemaRecord, other: SchemaRecord): boolean {
   const [a, b] = [schemaIn(one), schemaIn(other)];
   return a !== undefined && b !== undefined && (a.id !== b.id || a.content !== b.content);
-}
-
-function byId({ id, content }: Schema): [string, string] {
-  return [id, content];
 }
 
 function conflict(what: string): KafkaError {

@@ -16,6 +16,7 @@ import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
+import { runInSlices } from '../copy/limits.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { readTopics, type TopicDefinition } from '../copy/topics.ts';
@@ -253,15 +254,14 @@ export class MetadataSync {
       const ledger = this.#ledger;
       const item = (subject: string): string => JSON.stringify(['subject', subject]);
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
-      const { records, subjects, notCopied } = selectSchemas(
-        await readSchemas(source, topic),
-        await readSchemas(destination, localSchemasTopic),
-        {
+      const { records, subjects, notCopied } = await runInSlices(
+        source,
+        selectSchemas(await readSchemas(source, topic), await readSchemas(destination, localSchemasTopic), {
           selectsTopic: isWhole ? undefined : selectsTopic(definition),
           // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
           isCopy: (subject) => ledger.has(item(subject)),
           copiesMode: false,
-        },
+        }),
       );
       await ledger.add(subjects.map(item));
       await addSchemas(destination, records, localSchemasTopic);

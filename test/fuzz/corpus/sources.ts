@@ -92,6 +92,18 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
     topics: { _schemas: repeated(expandingBatch(), 300) },
     problem: /_schemas has more than 64 MiB of records after decompression/,
   }),
+  'schemas that are slow to compare': () => {
+    const schema = '\n€'.repeat(180_000);
+    const batches = times(50, (at) => {
+      const version = { subject: `s${at}`, version: 1 };
+      const [key, value] = [
+        { keytype: 'SCHEMA', ...version },
+        { ...version, id: at + 1, schema },
+      ].map((each) => Buffer.from(JSON.stringify(each)));
+      return buildBatch([{ timestamp: 1000, key: key!, value: value! }], { compression: 'zstd', baseOffset: at });
+    });
+    return { topics: { _schemas: batches, data: [buildBatch([recordOf('k', 1)])] }, problem: null };
+  },
   'an enormous offset': () => ({
     topics: { data: [buildBatch([recordOf('k', 1)], { baseOffset: 2 ** 52 })] },
     problem: /refusing to copy offset 4503599627370496/,

@@ -31,6 +31,7 @@ import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
 import * as api from '../../support/apis.ts';
 import { CLIENT } from '../broker-cluster.ts';
@@ -206,11 +207,13 @@ it("a source cannot replace or delete a version of the destination's own subject
   const own = { key: JSON.stringify(key), value: JSON.stringify(value) };
   await world.finish(addSchemas(fresh.cluster, [own]));
   const copy = (source: SchemaRecord[]) => {
-    const { records } = selectSchemas(source, [own], {
-      selectsTopic: undefined,
-      isCopy: () => false,
-      copiesMode: false,
-    });
+    const { records } = runToEnd(
+      selectSchemas(source, [own], {
+        selectsTopic: undefined,
+        isCopy: () => false,
+        copiesMode: false,
+      }),
+    );
     return world.finish(addSchemas(fresh.cluster, records));
   };
   // Karapace writes an empty value as a tombstone.
@@ -222,13 +225,22 @@ it("a source cannot replace or delete a version of the destination's own subject
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own]);
 });
 
+it('a broker can serve its clients between the records of a registry that it compares', () => {
+  const source = Array.from({ length: 100 }, (_, at) => ({
+    key: `{"keytype":"SCHEMA","subject":"s${at}"}`,
+    value: '{}',
+  }));
+  const steps = selectSchemas(source, source, { selectsTopic: undefined, isCopy: () => true, copiesMode: false });
+  expect([...steps].length).toBeGreaterThanOrEqual(200);
+});
+
 it("a subject with two contexts cannot reach the destination's global settings", () => {
   const source = [
     { key: JSON.stringify({ keytype: 'MODE', subject: ':.::.__GLOBAL:' }), value: '{"mode":"READONLY"}' },
     { key: JSON.stringify({ keytype: 'CLEAR_SUBJECT', subject: ':.::*:' }), value: '{}' },
   ];
   const scope = { selectsTopic: () => false, isCopy: () => false, copiesMode: false };
-  expect(selectSchemas(source, [], scope).records).toEqual([]);
+  expect(runToEnd(selectSchemas(source, [], scope)).records).toEqual([]);
 });
 
 it('a source cannot fill the heap with producer IDs, even in several partitions', async () => {
