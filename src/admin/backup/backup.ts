@@ -4,12 +4,12 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constant
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/mirror.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
-import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { LAST_BACKUP } from '../../common/config/backup-keys.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
@@ -121,10 +121,18 @@ interface Passes {
   copiedBytes: number;
   count: number;
   checkpoint?: Checkpoint;
+  /** The log start offsets of the first pass, by `partitionKey`. */
+  readonly startOffsets: Map<string, number>;
 }
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
-  const passes: Passes = { account: new Account(), newOffsets: new Map(), copiedBytes: 0, count: 0 };
+  const passes: Passes = {
+    account: new Account(),
+    newOffsets: new Map(),
+    startOffsets: new Map(),
+    copiedBytes: 0,
+    count: 0,
+  };
   for (;;) {
     const result = await takePass(cluster, store, options, passes);
     if (result !== undefined) return result;
@@ -152,10 +160,9 @@ async function takePass(
   const isSelection = (options.topics ?? []).length > 0;
   // Group offsets are read before the end offsets, so they never point past the archived records.
   const state = await readClusterState(cluster, new Set(names), omit);
-  // A job counts as finished once its retry is stored, which may have created the retry topic and the scheduler's log.
+  // A job counts as finished once its retry or dead letter is stored, which may have created a topic.
   const known = new Set(topics.map(({ name }) => name));
-  const isNew = ({ name }: Topic) =>
-    !known.has(name) && (name.startsWith(RETRY_TOPIC_PREFIX) || name === SCHEDULED_MESSAGES_TOPIC);
+  const isNew = ({ name }: Topic) => !known.has(name);
   if (state.offsets.some(({ isShareGroup }) => isShareGroup))
     topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
   if (isSelection) await reportUnselected(cluster, names, state, account);
@@ -175,7 +182,10 @@ async function takePass(
   const found = passes.checkpoint ?? (await archive.readCheckpoint());
   const isResumed = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
   const checkpoint = isResumed ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
-  await findArchivedLogs(cluster, archive, jobs, { previous, checkpoint, timeMs }, warn);
+  // With a selection, the scheduler's log is copied without the messages of other topics.
+  const hasSameTopics = !isSelection || jobs.every((job) => partitionKey(job) in checkpoint.logs);
+  const resumesScheduler = passes.checkpoint !== undefined && hasSameTopics;
+  await findArchivedLogs(cluster, archive, jobs, { previous, checkpoint, timeMs, resumesScheduler }, warn);
   for (const { topicId, endOffset, log } of jobs)
     newOffsets.set(topicId, (newOffsets.get(topicId) ?? 0) + endOffset - log.endOffset);
   const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
@@ -218,7 +228,8 @@ async function takePass(
   const topicIds = await currentTopicIds(cluster);
   for (const { name, topicId } of topics) if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
   for (const job of previous === undefined ? jobs : []) {
-    const { startOffset, log } = job;
+    const { log } = job;
+    const startOffset = getOrInsert(passes.startOffsets, partitionKey(job), () => job.startOffset);
     if (log.startOffset > startOffset)
       omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
   }
@@ -384,8 +395,10 @@ async function reportUnselected(cluster: Cluster, names: readonly string[], stat
  * harmless, because the records that caused them are below this pass's cut.
  */
 async function exposedToCompaction(cluster: Cluster, jobs: readonly Job[]): Promise<Set<string>> {
+  // A restore can do without the history of groups and transactions, but not without pending messages.
   const suspects = jobs.filter(
-    ({ hasGaps, definition: { role, configs } }) => hasGaps && role !== 'history' && isCompacted(configs),
+    ({ hasGaps, definition: { name, role, configs } }) =>
+      hasGaps && (role === 'history' ? name === SCHEDULED_MESSAGES_TOPIC : isCompacted(configs)),
   );
   const ends = await listOffsets(cluster, suspects, LATEST_TIMESTAMP);
   return new Set(suspects.filter((job) => ends.get(partitionName(job))! > job.cutOffset).map(({ topic }) => topic));
@@ -446,13 +459,19 @@ async function findArchivedLogs(
   cluster: Cluster,
   archive: Archive,
   jobs: readonly Job[],
-  { previous, checkpoint, timeMs }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number },
+  {
+    previous,
+    checkpoint,
+    timeMs,
+    resumesScheduler,
+  }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number; resumesScheduler: boolean },
   warn: Warn,
 ): Promise<void> {
   const stored = await archive.usableSegments();
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
-    if (mayMissTombstones(job.definition.configs, timeMs - sinceMs)) return false;
+    const configs = [job.definition.configs, previousTopics.get(job.topicId)?.configs ?? {}];
+    if (configs.some((each) => mayMissTombstones(each, timeMs - sinceMs))) return false;
     if (!(await hasDiverged(cluster, job, log))) return true;
     warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
     return false;
@@ -466,18 +485,19 @@ async function findArchivedLogs(
   const hasNewTopics = jobs.some(({ topicId }) => !previousTopics.has(topicId));
   await inParallel(jobs, PARALLEL_CHECKS, async (job) => {
     const before = previousTopics.get(job.topicId)?.partitions[job.partition];
-    const isContinuation = before !== undefined && (await isCurrent(job, before, backupTimeMs(previous!.id)));
     // An earlier copy of the scheduler's log lacks the messages of the topics that were not selected then.
     const isScheduler = job.topic === SCHEDULED_MESSAGES_TOPIC;
-    const isFull = checkpoint.isFull || (isScheduler && previous?.isSelection === true && hasNewTopics);
-    const resumed = isScheduler ? undefined : checkpoint.logs[partitionKey(job)];
+    const isWidened = isScheduler && previous?.isSelection === true && hasNewTopics;
+    const isContinuation =
+      before !== undefined && !isWidened && (await isCurrent(job, before, backupTimeMs(previous!.id)));
+    const resumed = isScheduler && !resumesScheduler ? undefined : checkpoint.logs[partitionKey(job)];
     // The segments of an interrupted backup may build on those of the previous backup, which may since have become too
     // old to reuse.
     const isResumed =
       resumed !== undefined &&
       (isContinuation || !resumed.isContinuation) &&
       (await isCurrent(job, resumed, checkpoint.startedMs));
-    const candidate = isResumed ? resumed : isContinuation && !isFull ? before : undefined;
+    const candidate = isResumed ? resumed : isContinuation && !checkpoint.isFull ? before : undefined;
     const log = candidate && startingAt({ ...candidate, isContinuation }, job.startOffset);
     job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
   });

@@ -291,6 +291,10 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, o
     warn(`the source has another topic named ${name}. To restore that one instead, use --topics ${topicId}`);
   }
   const systemTopics = new SystemTopics(options.schemasTopic ?? SCHEMAS_TOPIC);
+  for (const name of byName.keys()) {
+    if (systemTopics.has(name) && !renames.has(name))
+      throw new BackupError(`${name} is a system topic here, and cannot be restored; use --rename or --topics`);
+  }
   for (const [name, newName] of renames) {
     if (systemTopics.has(newName))
       throw new BackupError(`${newName} is a system topic; choose another name for ${name}`);

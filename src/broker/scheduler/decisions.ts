@@ -28,6 +28,8 @@ export const BATCH_BYTES = 16 * 1024;
 const STEP_MESSAGES = 500;
 const STEP_OBJECTS = 5000;
 const STEP_BYTES = 256 * 1024;
+/** For one user's open transactions, because a transaction ends in one step, and several can end together. */
+const MAX_UNCOMMITTED = 40_000;
 
 export interface Situation {
   readonly state: SchedulerState;
@@ -81,11 +83,20 @@ export class Scheduling {
     const result = this.#firstId;
     const decided: SchedulerRecord[] = [];
     let [batchBytes, stepBytes] = [0, 0];
+    const endBatch = (): void => {
+      // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
+      // received only some of the batches.
+      decided.push(...withReceipt(situation, this.#request, { count, storedCount: this.#storedCount, result }));
+      stepBytes += batchBytes;
+      batchBytes = 0;
+    };
     while (!this.isDone) {
       const { key, value, headers }: Record = this.#records.next().value;
       const { isDelay, ms } = scheduleOf(headers);
       const dueMs = isDelay ? nowMs + ms : ms;
       const payload = { key, value, headers: headers.filter((header) => !isScheduleHeader(header)) };
+      // A large message gets its own batch, or each of the small ones before it would have to read it too.
+      if (batchBytes > 0 && sizeOf(payload) > BATCH_BYTES) endBatch();
       decided.push({
         kind: 'message',
         key: { id: result + this.#storedCount++ },
@@ -95,11 +106,7 @@ export class Scheduling {
       });
       batchBytes += sizeOf(payload);
       if (batchBytes < BATCH_BYTES && !this.isDone) continue;
-      // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
-      // received only some of the batches.
-      decided.push(...withReceipt(situation, this.#request, { count, storedCount: this.#storedCount, result }));
-      stepBytes += batchBytes;
-      batchBytes = 0;
+      endBatch();
       if (this.isLarge && (stepBytes >= STEP_BYTES || decided.length >= STEP_MESSAGES)) break;
     }
     return { records: decided, response: result };
@@ -109,6 +116,13 @@ export class Scheduling {
   #begin({ state, random, refusal }: Situation): number {
     const earlier = findReceipt(state, this.#request, this.#batch.count);
     if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
+    const { transactionalId, producerId, owner } = this.#request;
+    const isTooMany =
+      transactionalId !== null && state.uncommittedCount(producerId, owner) + this.#batch.count > MAX_UNCOMMITTED;
+    if (earlier === undefined && isTooMany) {
+      const limit = `one user's open transactions can have ${MAX_UNCOMMITTED} delayed messages per scheduler partition`;
+      throw new KafkaError('POLICY_VIOLATION', `${limit}; commit more often`);
+    }
     if (earlier === undefined) return newIds(random, state.index, this.#batch.count);
     for (; this.#storedCount < earlier.storedCount; this.#storedCount++) this.#records.next();
     return earlier.result;
@@ -143,7 +157,12 @@ export function storeCopies(
     if (refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
     const headers = copy.headers.filter((header) => !isScheduleHeader(header));
     const message = { ...copy, topicId, partition, headers, owner: ownerKey(copy.owner) };
-    decided.push({ kind: 'message', key: { id }, value: message, startsBatch: batchBytes === 0 });
+    decided.push({
+      kind: 'message',
+      key: { id },
+      value: message,
+      startsBatch: batchBytes === 0 || sizeOf(message) > BATCH_BYTES,
+    });
     batchBytes += sizeOf(message);
     if (batchBytes >= BATCH_BYTES) batchBytes = 0;
   }

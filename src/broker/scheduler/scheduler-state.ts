@@ -33,7 +33,9 @@ export class SchedulerState {
   readonly #targets = new Map<string, Target>();
   readonly #numbered = new Map<number, Target>();
   /** The IDs of the messages that were scheduled in transactions that are still open, keyed by producer ID. */
-  readonly #uncommitted = new Map<IntegerKey, number[]>();
+  readonly #uncommitted = new Map<IntegerKey, { readonly owner: string; readonly ids: number[] }>();
+  /** Their number, by the owner of each transaction's first message. */
+  readonly #uncommittedCounts = new Map<string, number>();
   #nextNumber = 0;
 
   get targets(): Iterable<Target> {
@@ -58,12 +60,24 @@ export class SchedulerState {
   }
 
   endTransaction(producerId: number, committed: boolean): void {
-    const ids = this.#uncommitted.get(integerKey(producerId)) ?? [];
+    const { owner = '', ids = [] } = this.#uncommitted.get(integerKey(producerId)) ?? {};
     this.#uncommitted.delete(integerKey(producerId));
+    this.#countUncommitted(owner, -ids.length);
     for (const id of ids) {
       if (committed) this.#enqueue(id);
       else this.#remove(id);
     }
+  }
+
+  /** The number of messages in all open transactions of the user that a producer's transaction belongs to. */
+  uncommittedCount(producerId: number, owner: string): number {
+    return this.#uncommittedCounts.get(this.#uncommitted.get(integerKey(producerId))?.owner ?? owner) ?? 0;
+  }
+
+  #countUncommitted(owner: string, change: number): void {
+    const count = (this.#uncommittedCounts.get(owner) ?? 0) + change;
+    if (count > 0) this.#uncommittedCounts.set(owner, count);
+    else this.#uncommittedCounts.delete(owner);
   }
 
   #add(id: number, offset: number, dueMs: number, message: ScheduledMessage, producerId: number): void {
@@ -73,8 +87,16 @@ export class SchedulerState {
     this.index.add(id, { offset, dueMs, target: target.number, account: account.number, bytes });
     target.count++;
     this.usage.charge(account, 1, bytes);
-    if (producerId === NO_PRODUCER_ID) this.#enqueue(id);
-    else getOrInsert(this.#uncommitted, integerKey(producerId), () => []).push(id);
+    if (producerId === NO_PRODUCER_ID) {
+      this.#enqueue(id);
+      return;
+    }
+    const open = getOrInsert(this.#uncommitted, integerKey(producerId), () => ({
+      owner: message.owner ?? '',
+      ids: [],
+    }));
+    open.ids.push(id);
+    this.#countUncommitted(open.owner, 1);
   }
 
   #enqueue(id: number): void {

@@ -6,7 +6,12 @@ import {
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import {
+  comparePartitions,
+  groupByTopic,
+  partitionName,
+  type TopicPartition,
+} from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -100,15 +105,13 @@ export async function alterShareOffsets(
   groupId: string,
   offsets: readonly (TopicPartition & { readonly offset: number; readonly states?: readonly RecordStates[] })[],
 ): Promise<void> {
-  const topics = [...new Set(offsets.map(({ topic }) => topic))].map((topicName) => ({
+  const topics = groupByTopic(offsets.map((each) => [each.topic, each] as const)).map(([topicName, ofTopic]) => ({
     topicName,
-    partitions: offsets
-      .filter(({ topic }) => topic === topicName)
-      .map(({ partition, offset, states = [] }) => ({
-        partitionIndex: partition,
-        startOffset: offset,
-        states: [...states],
-      })),
+    partitions: ofTopic.map(({ partition, offset, states = [] }) => ({
+      partitionIndex: partition,
+      startOffset: offset,
+      states: [...states],
+    })),
   }));
   await cluster.toCoordinator(groupId, ALTER_SHARE_GROUP_OFFSETS, { groupId, topics }, (response) => {
     throwIfFailed(response, `group ${groupId}`);

@@ -5,8 +5,12 @@ import { AclOperation, AclPermission, PatternType, ResourceType } from '../../..
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { Scheduling } from '../../../src/broker/scheduler/decisions.ts';
+import type { SchedulerRequest } from '../../../src/broker/scheduler/records.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
+import { SchedulerState } from '../../../src/broker/scheduler/scheduler-state.ts';
 import { queue } from '../../../src/client/queue/index.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
@@ -54,6 +58,23 @@ test('a record with a schedule header is dead-lettered without delay', async () 
   jobs.process(() => Promise.reject(new Reject('no'))).on('failed', () => {});
   expect(await broker.waitForQueue('jobs', POLL_TIMEOUT_MS)).toMatchObject({ dead: 1 });
   expect(await jobs.deadLetters()).toHaveLength(1);
+});
+
+test("one user's open transactions cannot hold any number of delayed messages", () => {
+  const state = new SchedulerState();
+  const target = { topicId: 'A'.repeat(22), partition: 0 };
+  const value = { ...target, dueMs: 0, key: null, value: null, headers: [], owner: 'mallory' };
+  for (let id = 0; id < 40_000; id++) state.replay(id, id % 2, { kind: 'message', key: { id }, value });
+  const batch = buildBatch([recordWith({ 'samsa-delay-ms': '1' })]);
+  const schedule = (producerId: number, owner: string) => () =>
+    new Scheduling({ ...target, producerId, owner, batch, transactionalId: 't' } as SchedulerRequest).step({
+      ...{ state, nowMs: 0, random: systemRandom, heldMs: 0, refusal: null },
+    });
+  expect(schedule(2, 'mallory')).toThrow('commit more often');
+  expect(schedule(0, 'accomplice')).toThrow('commit more often');
+  expect(schedule(2, 'alice')).not.toThrow();
+  state.endTransaction(0, false);
+  expect(schedule(2, 'mallory')).not.toThrow();
 });
 
 const LONG_QUOTA_WINDOW = { 'quota.window.num': '2', 'quota.window.size.seconds': '3600' };

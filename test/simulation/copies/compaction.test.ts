@@ -1,5 +1,6 @@
 /** What a restore does when compaction or a deletion has changed the history that it reads. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { records } from '../../../protocol/records/batch.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
@@ -7,6 +8,7 @@ import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -99,6 +101,48 @@ it.each([
   await world.restore(fresh);
   const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
   expect(batches.flatMap((batch) => [...records(batch)]).at(-1)).toMatchObject({ offset: 4, key: Buffer.from('a') });
+});
+
+it('a backup keeps delayed messages that are delivered and compacted away before they are copied', async () => {
+  const { world, old, fresh, send } = await start();
+  const producer = new Producer(old.cluster);
+  await send({ value: 'due', partition: 0, delayMs: 3000 });
+  const segments = { name: 'segment.ms', value: '100', configOperation: AlterConfigOp.SET };
+  await world.finish(
+    alterConfigs(old.cluster, { type: ConfigResourceType.TOPIC, name: '__scheduled_messages' }, [segments]),
+  );
+  let stall: Promise<void> | undefined;
+  const scheduleMore = async (): Promise<void> => {
+    for (let round = 0; round < 4; round++) {
+      await world.sleep(7000);
+      await producer.send('orders', [{ value: 'later', partition: 0, delayMs: 3_600_000 }]);
+    }
+  };
+  const { toLeader } = Cluster.prototype;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(async function (this: Cluster, ...args) {
+    const isCopy = (args[2] as unknown) === FETCH && Object(args[3]).maxBytes > 1;
+    if (isCopy) stall ??= scheduleMore();
+    if (isCopy) await stall;
+    return toLeader.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect((await world.backUp(old)).warnings).toEqual([]);
+  await world.restore(fresh);
+  await world.run(5000);
+  const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+  expect(batches.flatMap((batch) => [...records(batch)]).map(({ value }) => `${value}`)).toEqual(['due']);
+});
+
+it('a restore to a time has the delayed messages of a topic that only the later backup selects', async () => {
+  const { world, old, fresh, send } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'other' }));
+  await send({ value: 'pending', partition: 0, delayMs: 3_600_000 });
+  await world.backUp(old, { topics: ['other'] });
+  await world.run(500);
+  const atMs = world.time.now();
+  await world.run(500);
+  await world.backUp(old, { topics: ['other', 'orders'] });
+  expect(await world.restore(fresh, { topics: ['orders'], atMs })).toMatchObject({ delayedMessages: 1 });
 });
 
 it.each([true, false])('a restore to a time warns if the commits of that time are gone (%s)', async (isCompacted) => {
