@@ -544,7 +544,11 @@ class LogLoader {
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
-      if (segment.baseOffset > nextOffset && (isShortened || !this.#mayHaveGapsBetweenSegments)) {
+      // Offsets below the log start offset are not needed, so a gap there is no fault.
+      if (
+        segment.baseOffset > Math.max(nextOffset, this.#logStartOffset) &&
+        (isShortened || !this.#mayHaveGapsBetweenSegments)
+      ) {
         const where = `a file is missing before ${segment.path('.log')}`;
         const fault = isShortened ? 'missing segment' : 'gap';
         if (this.#decide(fault, nextOffset, where, segment.baseOffset - 1) === 'truncate') {
@@ -556,9 +560,7 @@ class LogLoader {
           await this.#cutSegmentsFrom(nextOffset + 1);
           break;
         }
-        if (segment.baseOffset > this.#logStartOffset) {
-          await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
-        }
+        await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
       }
       this.#producers.advanceTo(segment.baseOffset);
       const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);

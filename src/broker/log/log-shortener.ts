@@ -133,7 +133,7 @@ export class LogShortener {
         await this.#endAt(offset);
         await log.holes.truncateTo(target.lastSegmentOffset === undefined ? 0 : offset);
       });
-      await log.saveManifest();
+      await log.saveStart();
     } finally {
       this.#nextStart = Number.POSITIVE_INFINITY;
       // Invalidate copies and compactions that started during the truncation: they may have read records that are now

@@ -20,21 +20,25 @@ export interface StoppedReplica {
 
 const DERIVED = [/\.index$/, /\.timeindex$/, /\.txnindex$/, /\.snapshot$/, /^leader-epoch/, /^partition\.metadata$/];
 
-/** Makes a few random changes. Returns the offsets that may be lost, if any. */
-export async function changeStopped(replica: StoppedReplica): Promise<DamagedRange | undefined> {
+/**
+ * Makes a few random changes. Returns the offsets that may be lost, if any.
+ * @param lostManifests the probability that the changes include the loss of the manifest
+ */
+export async function changeStopped(replica: StoppedReplica, lostManifests: number): Promise<DamagedRange | undefined> {
   const { world, disk, directory } = replica;
   const logDirs = LOG_DIRS.map((logDir) => disk.startup.list(logDir).map(({ name }) => name));
   // Leave an interrupted move alone, because it is not known which copy will be used.
   const isAlone = logDirs.flat().filter((name) => /^replica-0($|.*-future$)/.test(name)).length === 1;
-  if (!isAlone || !(await disk.exists(`${directory}/partition.metadata`)) || world.chance(0.4)) return undefined;
+  if (!isAlone || !(await disk.exists(`${directory}/partition.metadata`)) || world.chance(0.2)) return undefined;
   let damaged: DamagedRange | undefined;
   await offline(disk, `${directory}/partition.metadata`, async (copy) => {
     const stopped = { ...replica, disk: copy };
     if (world.chance(0.3)) await tearDerived(stopped);
-    const hasManifest = world.chance(0.7);
+    if (world.chance(0.15)) await flipRedundant(stopped);
+    const hasManifest = !world.chance(lostManifests);
     if (!hasManifest) await loseManifest(stopped);
-    if (world.chance(0.4)) damaged = await damageSegment(stopped, hasManifest);
-    else if (world.chance(0.2)) await leaveCopy(stopped);
+    if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
+    else if (world.chance(0.3)) await leaveCopy(stopped);
     await copy.syncDirectory(directory);
   });
   return damaged;
@@ -50,13 +54,27 @@ function namesIn({ disk, directory }: StoppedReplica, pattern: RegExp): string[]
 async function tearDerived(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory, model } = replica;
   const pattern = world.pick(DERIVED)!;
+  // Apache Kafka creates the leader epoch checkpoint empty.
+  const length = /epoch/.test(pattern.source) && world.chance(0.5) ? 0 : -3;
   // Nothing local can replace the producer state and the epochs of records that are only in remote storage.
   const isIrreplaceable = model.mostLocalStart > model.leastStart && /snapshot/.test(pattern.source);
   for (const name of isIrreplaceable ? [] : namesIn(replica, pattern)) {
     const path = `${directory}/${name}`;
     world.tell(`tear ${path}`);
-    await disk.writeFile(path, (await disk.readFile(path)).subarray(0, -3), { sync: true });
+    await disk.writeFile(path, (await disk.readFile(path)).subarray(0, length), { sync: true });
   }
+}
+
+/** Changes a byte of the topic ID, which the metadata also has, or of the journal, which the page cache makes needless. */
+async function flipRedundant({ world, disk, directory }: StoppedReplica): Promise<void> {
+  const journal = `${dirname(directory)}/.samsa-journal`;
+  const path = (await disk.exists(journal)) ? journal : `${directory}/partition.metadata`;
+  const bytes = await disk.readFile(path);
+  const at = path === journal ? bytes.indexOf('value', world.count(1, 4) * 4096) : bytes.length - 10;
+  if (at < 0) return;
+  world.tell(`change byte ${at} of ${path}`);
+  bytes[at] = bytes[at] === 0x41 ? 0x42 : 0x41;
+  await disk.writeFile(path, bytes, { sync: true });
 }
 
 /** As after an upgrade, or a hand-over from Apache Kafka. Only Kafka's own files then describe the log. */
@@ -65,7 +83,8 @@ async function loseManifest(replica: StoppedReplica): Promise<void> {
   model.leastStart = Math.min(model.leastStart, model.exportedStart);
   for (const name of namesIn(replica, /^\.samsa-manifest/)) {
     world.tell(`lose ${directory}/${name}`);
-    await disk.remove(`${directory}/${name}`);
+    const path = `${directory}/${name}`;
+    await (world.chance(0.8) ? disk.remove(path) : disk.writeFile(path, 'corrupt', { sync: true }));
   }
 }
 

@@ -39,6 +39,10 @@ class Replica extends World {
   readonly #machine: SimulatedMachine;
   readonly #config: LogConfig;
   readonly #mayCompact: boolean;
+  /** Each history favours other operations and faults, which makes rare sequences of them more likely. */
+  readonly #weights = Array.from({ length: 20 }, () => this.pick([0, 1, 1, 4])!);
+  readonly #powerCuts = this.pick([0.1, 0.5, 0.9])!;
+  readonly #lostManifests = this.pick([0.1, 0.9])!;
   /** How often each kind of file operation has run. */
   readonly #seen = new Map<string, number>();
   #model = new ReplicaModel(this);
@@ -88,7 +92,7 @@ class Replica extends World {
     this.#mayFault = false;
     machine.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
     const isGraceful = this.#fault === undefined;
-    const losesPower = this.chance(0.5);
+    const losesPower = this.chance(this.#powerCuts);
     this.tell(losesPower ? 'power cut' : 'kill');
     if (losesPower) {
       machine.losePower();
@@ -104,9 +108,13 @@ class Replica extends World {
       const isRebooted = !isGraceful && this.chance(0.3);
       if (isRebooted) machine.disk.remount();
       const stopped = { world: this, disk: machine.disk, model: this.#model, isGraceful, isRebooted };
-      this.#damaged = await changeStopped({ ...stopped, directory: `${this.#assigned}/replica-0` });
+      this.#damaged = await changeStopped(
+        { ...stopped, directory: `${this.#assigned}/replica-0` },
+        this.#lostManifests,
+      );
       this.#isSound = this.#damaged === undefined;
     }
+    if (this.#damaged === undefined && this.chance(0.3)) this.#model.isCompacted = false;
     this.#mayFault = this.#damaged?.needsCleanStart !== true;
   }
 
@@ -124,7 +132,7 @@ class Replica extends World {
 
   async #serve(): Promise<void> {
     // Stale metadata does not know the topic, so the log is set aside.
-    if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && !this.#hasDuplicate) {
+    if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && this.#mayBeSetAside) {
       this.#model.exportedStart = 0;
       await (await this.#open(false)).close();
     }
@@ -142,7 +150,7 @@ class Replica extends World {
     await this.#reset?.();
     await this.#check();
     this.#moves.resume();
-    for (let left = this.count(0, 30); left > 0 && this.#fault === undefined; left--) await this.#step();
+    for (let left = this.pick([0, 3, 15, 30])!; left > 0 && this.#fault === undefined; left--) await this.#step();
     await this.#moves.stop();
     await this.#logs.close();
     const model = this.#model;
@@ -150,13 +158,15 @@ class Replica extends World {
       Object.assign(model, { flushedTo: model.writtenTo, exportedStart: model.leastStart });
   }
 
-  /** Whether a copy of the log was set aside. The metadata knew the topic then, and cannot have forgotten it since. */
-  get #hasDuplicate(): boolean {
+  /** Only a single copy with an intact topic ID can be restored after it was set aside. */
+  get #mayBeSetAside(): boolean {
     const { startup } = this.#machine.disk;
     const paths = LOG_DIRS.flatMap((logDir) => startup.list(logDir).map(({ name }) => `${logDir}/${name}`));
     const idIn = (path: string): string => String(startup.readFile(`${path}/partition.metadata`));
-    const copies = paths.filter((path) => /(-0|-stray)$/.test(path) && idIn(path).includes(this.#model.topicId));
-    return copies.length > 1;
+    const copies = paths.filter(
+      (path) => /(-0|-stray|-future)$/.test(path) && idIn(path).includes(this.#model.topicId),
+    );
+    return copies.length === 1;
   }
 
   #open(isKnown: boolean): Promise<LogManager> {
@@ -194,6 +204,7 @@ class Replica extends World {
     const lostFrom = await model.check(this.#log, this.#damaged);
     this.checks++;
     if (this.#damaged !== undefined) {
+      await this.#moveHole();
       // A follower refetches what it has lost.
       const offset = Math.min(lostFrom ?? model.end, this.#log.logEndOffset);
       await (offset <= this.#log.localStartOffset ? this.#restartAt(model.end + 1) : this.#truncateTo(offset));
@@ -202,6 +213,17 @@ class Replica extends World {
     model.writtenTo = model.end;
     model.hadFullDisk = false;
     this.#isSound = true;
+  }
+
+  /** A move must not make a log forget its holes. */
+  async #moveHole(): Promise<void> {
+    const { damagedFrom, localStartOffset } = this.#log;
+    if (damagedFrom === undefined || damagedFrom < localStartOffset || !this.chance(0.3)) return;
+    await this.#moves.begin(PLACE, LOG_DIRS.find((logDir) => logDir !== this.#assigned)!);
+    await this.#sleep(1000);
+    if (this.#fault === undefined && this.#log.damagedFrom !== damagedFrom) {
+      throw new Violation(`a move has hidden the hole at offset ${damagedFrom}`);
+    }
   }
 
   async #step(): Promise<void> {
@@ -221,7 +243,11 @@ class Replica extends World {
       [1, 're-create', () => this.#recreate()],
       [1, 'idle', () => this.#sleep(this.between([0, 150]))],
     ] as const;
-    const [, name, run] = this.pick(operations.flatMap((each) => Array.from({ length: each[0] }, () => each)))!;
+    const [, name, run] = this.pick(
+      operations.flatMap((each, at) =>
+        Array.from({ length: each[0] * (this.#weights[at] || Number(at === 0)) }, () => each),
+      ),
+    )!;
     this.tell(`${name} (${this.#log.logStartOffset} to ${model.end})`);
     await run();
   }
@@ -346,6 +372,7 @@ class Replica extends World {
   async #recreate(): Promise<void> {
     if (!this.chance(0.4)) return;
     this.#model = new ReplicaModel(this);
+    this.#seen.clear();
     this.#assigned = undefined;
     void this.#logs.delete([PLACE]);
     await this.#create();
