@@ -100,7 +100,8 @@ export class RaftFetcher {
     await snapshot.append(response.bytes);
     if (snapshot.size >= response.size) {
       state.snapshot = null;
-      await snapshot.freeze();
+      // The snapshot replaces the local log, so it must be intact.
+      await snapshot.freeze(true);
       await core.installSnapshot(snapshot.id);
     }
     core.keepFollowing(state);

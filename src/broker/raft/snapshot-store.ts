@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { File, FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Random } from '../../common/platform/random.ts';
-import { checkpointName } from './checkpoint.ts';
+import { checkpointName, parseCheckpoint } from './checkpoint.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 
 /** A snapshot that is still being written. It becomes a valid snapshot only when `freeze` is called. */
@@ -10,8 +10,11 @@ export interface PartialSnapshot {
   readonly id: OffsetAndEpoch;
   readonly size: number;
   append(bytes: Buffer): Promise<void>;
-  /** Syncs the snapshot to disk and renames it to its final name. */
-  freeze(): Promise<void>;
+  /**
+   * Syncs the snapshot to disk and renames it to its final name.
+   * @param isDownload verifies it first, and rejects if it is corrupt
+   */
+  freeze(isDownload?: boolean): Promise<void>;
   abandon(): Promise<void>;
 }
 
@@ -140,9 +143,10 @@ class PartialFile implements PartialSnapshot {
     this.#size += bytes.length;
   }
 
-  async freeze(): Promise<void> {
+  async freeze(isDownload = false): Promise<void> {
     await this.#file.sync();
     await this.#file.close();
+    if (isDownload) parseCheckpoint(await this.#fs.readFile(this.#file.path), `the leader's ${this.#target.name}`);
     await this.#fs.rename(this.#file.path, join(this.#target.directory, this.#target.name));
     await this.#fs.syncDirectory(this.#target.directory);
     this.#target.frozen();

@@ -43,6 +43,20 @@ async function tieredWorld(): Promise<TieredCluster> {
   return world;
 }
 
+it('a changed leader epoch checkpoint does not make the leader delete remote segments', async () => {
+  const world = await tieredWorld();
+  const node = world.leader();
+  const path = `${world.log().directory}/leader-epoch-checkpoint`;
+  const stored = world.stored();
+  expect(stored).not.toEqual([]);
+  await world.within(node.broker.stop());
+  await world.within(node.machine.disk.writeFile(path, '0\n1\n1 0\n', { sync: true }));
+  node.machine.kill();
+  world.start(node.machine);
+  await world.run(60_000);
+  expect([world.log().logStartOffset, world.stored()]).toEqual([0, stored]);
+});
+
 it.each([
   ['a record value', 5, 100, 1],
   ['a base offset (raising it within the segment’s range)', 5, 7, 8],

@@ -162,7 +162,9 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   const spans = lineage.spans.slice(lineage.indexOf(log.logStartOffset));
   // The earliest remote segment may start after the log start offset. This happens if a previous leader deleted
   // records, or if the broker crashed before it checkpointed the log start offset. A hole must not be mistaken for that.
-  const available = Math.min(spans[0]?.segment.startOffset ?? log.localStartOffset, log.localStartOffset);
+  // Nor must a segment that does not match the log, because the leader epoch checkpoint may be corrupt.
+  const first = remote.all.find(({ state, endOffset }) => state === 'copyFinished' && endOffset >= log.logStartOffset);
+  const available = Math.min(first?.startOffset ?? log.localStartOffset, log.localStartOffset);
   let start = Math.max(log.logStartOffset, Math.min(available, log.damagedFrom ?? available));
   const { cleanupPolicy, retentionBytes } = log.config;
   if (!cleanupPolicy.has('delete')) return start;
