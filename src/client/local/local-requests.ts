@@ -66,7 +66,11 @@ export class LocalRequests {
     }
     const result = this.#send(connection, request, response, version, body, signal);
     this.#underWay.set(result, connection);
-    const forget = (): void => void this.#underWay.delete(result);
+    const forget = (): void => {
+      this.#underWay.delete(result);
+      // The broker keeps state for each connection until it closes.
+      if (signal !== undefined && !opensSession) connection.close('the request has ended');
+    };
     result.then(forget, forget);
     return result;
   }

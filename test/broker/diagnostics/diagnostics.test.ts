@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import {
+  type ConnectedClient,
   type DiagnosticsQuery,
   decodeDiagnostics,
   diagnosticsKey,
@@ -429,4 +430,12 @@ test.each([
     await client.request(apis.offsetCommit, 7, { groupId, memberId, generationIdOrMemberEpoch: generationId, topics });
   await join();
   expect(await broker.diagnostics.findings()).toMatchObject([{ code: 'slow-handler', status }]);
+});
+
+test('the connection of a cancellable in-process request is forgotten when the request ends', async () => {
+  const { admin, client } = await start();
+  const { signal } = new AbortController();
+  for (let count = 0; count < 50; count++) await admin.request(apis.metadata, 12, { topics: [] }, signal);
+  const clients = await ask<ConnectedClient[]>(client, { report: 'clients' });
+  expect(clients.filter(({ principal }) => principal === 'User:admin')).toMatchObject([{ connections: 1 }]);
 });
