@@ -200,8 +200,9 @@ class Cleaning {
         for (const segment of segments) {
           const aborted = await this.#log.aborted(segment.baseOffset, this.#log.endOf(segment));
           modifiedMs = await segment.lastModifiedMs();
+          this.#check();
           const options: SegmentOptions = {
-            highWatermark: this.#log.highWatermark,
+            highWatermark: await this.#log.highWatermarkFor(segment),
             deleteRetentionMs: this.#log.config.deleteRetentionMs,
             keepsLegacyTombstones: modifiedMs > legacyHorizonMs,
           };

@@ -41,10 +41,6 @@ export class CompactableLog {
     return this.#state.logEndOffset;
   }
 
-  get highWatermark(): number {
-    return this.#state.highWatermark;
-  }
-
   get lastStableOffset(): number {
     return this.#state.lastStableOffset;
   }
@@ -70,6 +66,18 @@ export class CompactableLog {
    */
   endOf(segment: Segment): number {
     return this.#state.segments.higher(segment.baseOffset)?.[0] ?? this.#state.logEndOffset;
+  }
+
+  /**
+   * Returns the high watermark with which to compact `segment`. Compaction may remove the segment's last batch if later
+   * records exist, so these are flushed first. Otherwise a power failure could leave a log that ends in a gap, whose end
+   * no consumer or follower can reach.
+   */
+  async highWatermarkFor(segment: Segment): Promise<number> {
+    const { highWatermark, recoveryPoint } = this.#state;
+    const end = this.endOf(segment);
+    if (highWatermark > end && recoveryPoint <= end) await this.#state.flushTo(this.logEndOffset);
+    return highWatermark;
   }
 
   lastRecords(): Map<IntegerKey, LastRecord> {

@@ -5,6 +5,7 @@ import { compress, compressionCode } from '../../../../protocol/records/compress
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { Log, LogOptions } from '../../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../../src/broker/log/log-config.ts';
+import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
 import { buildLegacy } from '../../../support/legacy-messages.ts';
 import { append, DIRECTORY, marker, NOW, openLog, readAll } from '../fixture.ts';
 import { HeldFileSystem } from '../held-writes.ts';
@@ -221,6 +222,21 @@ describe('compaction', () => {
     // Compacting the same range again removes the tombstone and the batch that held it.
     await compact(log, clock);
     expect(await dump(log)).toEqual(['2-2 []']);
+  });
+
+  it('flushes the active segment before it removes the last batch of the sealed ones', async () => {
+    // With this random source, a power failure loses every unflushed write.
+    const random = { float: () => 0.99, bytes: (size: number) => Buffer.alloc(size) };
+    const fs = new MemoryFileSystem({ tracksDurability: true, random, now: () => NOW });
+    const { log, clock, reopen } = await bench({}, { fs });
+    await write(log, keyed([['a', null]]));
+    await roll(log);
+    await compact(log, clock);
+    await clock.advance(2 * DAY_MS);
+    await compact(log, clock);
+    fs.crash();
+    await log.abandon();
+    expect(await dump(await reopen())).toEqual(['1-1 []']);
   });
 
   it("removes aborted records immediately, and removes a transaction marker once the transaction's records are gone and delete.retention.ms has passed", async () => {
