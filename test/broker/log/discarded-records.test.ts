@@ -78,3 +78,12 @@ it.each([
     expect([log.isOffline, log.logEndOffset]).toEqual([false, end]);
   },
 );
+
+it('saved records expire only while the replica is in the ISR', async () => {
+  const { log, fs } = await filled(new MemoryFileSystem({ now: () => 0 }));
+  await log.truncateTo(5, { ...LOSS, isLoss: false });
+  await log.discarded.expire(false);
+  expect(namesIn(fs, /truncated/)).toHaveLength(1);
+  await log.discarded.expire(true);
+  expect(namesIn(fs, /truncated/)).toEqual([]);
+});

@@ -53,7 +53,7 @@ class Replica extends World {
   #assigned: string | undefined;
   #fault: 'crash' | 'error' | undefined;
   #mayFault = true;
-  /** Whether a startup has been checked since the last power failure, error or damage. */
+  /** Whether the last process has passed its check, and has ended without losing writes. */
   #isSound = false;
   #damaged: DamagedRange | undefined;
   /** Repeats an interrupted reset, as the leader would demand. Until then, the log may have any suffix of its batches. */
@@ -80,6 +80,7 @@ class Replica extends World {
   async live(): Promise<void> {
     const machine = this.#machine;
     this.#fault = undefined;
+    this.#isSound = false;
     this.start(machine);
     let isOver = false;
     const end = (failure?: unknown): void => {
@@ -112,7 +113,6 @@ class Replica extends World {
         { ...stopped, directory: `${this.#assigned}/replica-0` },
         this.#lostManifests,
       );
-      this.#isSound = this.#damaged === undefined;
     }
     if (this.#damaged === undefined && this.chance(0.3)) this.#model.isCompacted = false;
     this.#mayFault = this.#damaged?.needsCleanStart !== true;
