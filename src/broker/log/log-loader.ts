@@ -569,7 +569,8 @@ class LogLoader {
     }
     // The broker may have been killed before it had flushed the truncation for which it saved these records.
     if (this.#names.some(isDiscarded)) {
-      await this.#segments.last()![1].sync();
+      // `Segment.sync` would skip an empty segment, but the truncation may be what emptied it.
+      await this.#segments.last()![1].use((file) => file.sync());
       await this.#storage.fs.syncDirectory(this.#storage.directory);
     }
     await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
