@@ -224,7 +224,8 @@ export function featureRows(corpus) {
         ];
         const isDelivered = async () =>
           (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0].partitions.every(
-            ({ offset }) => offset > 0,
+            // Scheduling has left a gap at offset 0.
+            ({ offset }) => offset > 1,
           );
         await until('the deliveries', isDelivered, 120_000);
         return ['delivered'];

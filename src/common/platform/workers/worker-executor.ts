@@ -196,14 +196,21 @@ export class WorkerExecutor implements Executor {
   /** Calls `abort` when the signal is aborted, unless the returned function was called before. */
   #onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
     if (signal === undefined) return () => {};
-    const watchers = this.#watchers.get(signal) ?? new Set();
-    if (!this.#watchers.has(signal)) {
-      this.#watchers.set(signal, watchers);
-      signal.addEventListener('abort', () => {
-        for (const each of watchers) each();
-      });
-    }
+    const watchers = this.#watchers.get(signal) ?? watch(signal);
+    this.#watchers.set(signal, watchers);
     watchers.add(abort);
     return () => void watchers.delete(abort);
   }
+}
+
+/**
+ * Returns a set of callbacks to call when the signal is aborted. The listener outlives the jobs, so it must not be created
+ * in a scope that refers to one: it would keep that job's result in memory.
+ */
+function watch(signal: AbortSignal): Set<() => void> {
+  const watchers = new Set<() => void>();
+  signal.addEventListener('abort', () => {
+    for (const each of watchers) each();
+  });
+  return watchers;
 }
