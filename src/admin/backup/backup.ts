@@ -4,6 +4,7 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constant
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/mirror.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
@@ -21,7 +22,7 @@ import {
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult, deletedBefore } from '../copy/account.ts';
-import { incompleteQueues } from '../copy/group-configs.ts';
+import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
 import { readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
@@ -162,7 +163,10 @@ async function takePass(
   const state = await readClusterState(cluster, new Set(names), omit);
   // A job counts as finished once its retry or dead letter is stored, which may have created a topic.
   const known = new Set(topics.map(({ name }) => name));
-  const isNew = ({ name }: Topic) => !known.has(name);
+  const ofQueues = new Set(state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
+  const isNew = ({ name }: Topic) =>
+    !known.has(name) &&
+    (name.startsWith(RETRY_TOPIC_PREFIX) || name === SCHEDULED_MESSAGES_TOPIC || ofQueues.has(name));
   if (state.offsets.some(({ isShareGroup }) => isShareGroup))
     topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
   if (isSelection) await reportUnselected(cluster, names, state, account);

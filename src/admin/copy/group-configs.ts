@@ -61,7 +61,8 @@ export function incompleteQueues(
   });
 }
 
-function topicsOfQueue(queue: string, configs: GroupConfigs['configs'] | undefined): string[] {
+/** The retry, dead-letter and resolution topics of a queue. */
+export function topicsOfQueue(queue: string, configs: GroupConfigs['configs'] | undefined): string[] {
   const topic = configs?.[CONFIG_OF.deadLetterTopic];
   return [retryTopicOf(queue), ...(topic ? [topic, resolvedTopicOf({ topic })] : [])];
 }

@@ -28,8 +28,8 @@ export const BATCH_BYTES = 16 * 1024;
 const STEP_MESSAGES = 500;
 const STEP_OBJECTS = 5000;
 const STEP_BYTES = 256 * 1024;
-/** For one user's open transactions, because a transaction ends in one step, and several can end together. */
-const MAX_UNCOMMITTED = 40_000;
+/** For one user's open transactions, because a transaction ends in one step. */
+const MAX_UNCOMMITTED = 20_000;
 
 export interface Situation {
   readonly state: SchedulerState;

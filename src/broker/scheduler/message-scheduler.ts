@@ -5,9 +5,10 @@
 
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
-import { KeyedMutex } from '../../common/async/mutex.ts';
+import { KeyedMutex, Mutex } from '../../common/async/mutex.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
@@ -59,6 +60,7 @@ export interface MessageSchedulerOptions
 export class MessageScheduler implements Coordinator {
   readonly stats: SchedulerStats = { delivered: 0, dropped: 0, failures: 0, lateness: new TimeHistogram() };
   readonly #options: MessageSchedulerOptions;
+  readonly #endings = new Mutex();
   readonly #runtime: CoordinatorRuntime<SchedulerShard, SchedulerRecord>;
   readonly #loaded = new Map<number, SchedulerShard>();
   /** The partitions that need to be reloaded, mapped to their leader epochs. */
@@ -219,6 +221,8 @@ export class MessageScheduler implements Coordinator {
   }
 
   async endTransaction(partition: number, end: TransactionEnd): Promise<void> {
+    // Ending a large transaction takes tens of milliseconds in each partition, so each gets its own turn.
+    await this.#endings.run(() => nextTurn(this.#options.clock));
     try {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {

@@ -202,7 +202,7 @@ async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: 
   const end = later < 0 ? log.bounds[partition]![1] : later;
   if (end <= start) return [];
   return without(
-    merged(parseRanges(state.value, resolvedTopicOf(log))),
+    parseRanges(state.value, resolvedTopicOf(log)),
     merged([
       [0, start],
       [end, Number.POSITIVE_INFINITY],
@@ -266,7 +266,7 @@ function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
   let cause: unknown;
   try {
     const ranges = parseRecordJson(value?.toString() ?? '[]');
-    if (Array.isArray(ranges) && ranges.every(isRange)) return ranges;
+    if (Array.isArray(ranges) && ranges.every(isRange)) return merged(ranges);
   } catch (failure) {
     cause = failure;
   }

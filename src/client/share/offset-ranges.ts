@@ -32,7 +32,13 @@ export function without(ranges: readonly Range[], removed: readonly Range[]): Ra
 }
 
 export function contains(ranges: readonly Range[], offset: number): boolean {
-  return ranges.some(([start, end]) => start <= offset && offset < end);
+  let [low, high] = [0, ranges.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ranges[middle]![1] <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return low < ranges.length && ranges[low]![0] <= offset;
 }
 
 export function sizeOf(ranges: readonly Range[]): number {

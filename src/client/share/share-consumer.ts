@@ -366,7 +366,10 @@ export class ShareConsumer {
       if (prefetch > 0) admitted.sort((a, b) => b.deliveryCount - a.deliveryCount);
       this.#receivers.deliver(admitted, receivers, prefetch > 0);
       if (this.hasEnded) this.#receivers.releaseUnclaimed();
-      for (const [partition, error] of errors) this.#partitionFailed(leader, partition, error, startedMs);
+      // Stop fetching the failed partitions until the next leader lookup.
+      const failed = new Set(errors.map(([partition]) => partitionKey(partition)));
+      if (failed.size > 0) leader.partitions = leader.partitions.filter((each) => !failed.has(partitionKey(each)));
+      for (const [partition, error] of errors) this.#partitionFailed(partition, error, startedMs);
     } finally {
       leader.isFetching = false;
       overdue.cancel();
@@ -374,9 +377,7 @@ export class ShareConsumer {
     }
   }
 
-  /** Stops fetching the partition until the next leader lookup. */
-  #partitionFailed(leader: Leader, partition: TopicIdPartition, error: KafkaError, startedMs: number): void {
-    leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
+  #partitionFailed(partition: TopicIdPartition, error: KafkaError, startedMs: number): void {
     if (error.error === 'TOPIC_AUTHORIZATION_FAILED' && !this.#options.topics.includes(partition.topic)) {
       this.#search.ignoreRetryTopic();
       this.#trouble(

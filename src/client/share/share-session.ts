@@ -99,8 +99,9 @@ export class ShareSession {
   #epoch = INITIAL_EPOCH;
   /** The partitions that the broker has registered in this share session, keyed by `partitionKey`. */
   #partitions = new Map<string, TopicIdPartition>();
-  /** The locks currently held, keyed by `partitionKey` and offset. */
-  readonly #locks = new Map<string, Lock>();
+  /** The locks currently held, keyed by `partitionKey` and then by offset. */
+  readonly #locks = new Map<string, Map<number, Lock>>();
+  #lockCount = 0;
   #waiting: Acknowledgement[] = [];
   /**
    * Records that did not fit in the decompression budget, kept for the next `fetch`. Releasing them would use up a
@@ -119,7 +120,7 @@ export class ShareSession {
   }
 
   get lockCount(): number {
-    return this.#locks.size;
+    return this.#lockCount;
   }
 
   get hasAcknowledgements(): boolean {
@@ -367,11 +368,17 @@ export class ShareSession {
   }
 
   #lock(partition: TopicIdPartition, offset: number, durationMs: number): Lock {
-    const key = `${partitionKey(partition)}:${offset}`;
-    this.#locks.get(key)?.lose('the message was redelivered');
+    const key = partitionKey(partition);
+    this.#locks.get(key)?.get(offset)?.lose('the message was redelivered');
     const lock = new Lock({ partition, offset, durationMs, clock: this.#cluster.ports.clock, send: this.#send });
-    this.#locks.set(key, lock);
-    lock.onEnd(() => void this.#locks.delete(key));
+    const locks = this.#locks.get(key) ?? new Map<number, Lock>();
+    this.#locks.set(key, locks.set(offset, lock));
+    this.#lockCount++;
+    lock.onEnd(() => {
+      this.#lockCount--;
+      locks.delete(offset);
+      if (locks.size === 0) this.#locks.delete(key);
+    });
     return lock;
   }
 
@@ -484,10 +491,8 @@ export class ShareSession {
   }
 
   #loseAllOf(partition: TopicIdPartition, cause: KafkaError): void {
-    for (const lock of [...this.#locks.values()]) {
-      if (partitionKey(lock.partition) === partitionKey(partition))
-        lock.lose('the broker no longer leads the partition', cause);
-    }
+    for (const lock of [...(this.#locks.get(partitionKey(partition))?.values() ?? [])])
+      lock.lose('the broker no longer leads the partition', cause);
   }
 
   /** Resets the session, since its epoch is unknown after a failed request. A new connection starts a new session. */
@@ -503,7 +508,7 @@ export class ShareSession {
 
   #loseAll(cause: unknown): void {
     const why = cause instanceof Error ? cause.message : String(cause);
-    for (const lock of [...this.#locks.values()]) lock.lose(why, cause);
+    for (const lock of [...this.#locks.values()].flatMap((locks) => [...locks.values()])) lock.lose(why, cause);
     for (const { lock, reject } of this.#waiting.splice(0)) reject(lock.refusal!);
   }
 }

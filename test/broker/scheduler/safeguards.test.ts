@@ -64,7 +64,7 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   const state = new SchedulerState();
   const target = { topicId: 'A'.repeat(22), partition: 0 };
   const value = { ...target, dueMs: 0, key: null, value: null, headers: [], owner: 'mallory' };
-  for (let id = 0; id < 40_000; id++) state.replay(id, id % 2, { kind: 'message', key: { id }, value });
+  for (let id = 0; id < 20_000; id++) state.replay(id, id % 2, { kind: 'message', key: { id }, value });
   const batch = buildBatch([recordWith({ 'samsa-delay-ms': '1' })]);
   const schedule = (producerId: number, owner: string) => () =>
     new Scheduling({ ...target, producerId, owner, batch, transactionalId: 't' } as SchedulerRequest).step({

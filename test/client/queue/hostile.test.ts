@@ -2,7 +2,11 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
-import { resolvedRecord } from '../../../src/client/share/dead-letter-log.ts';
+import { clientConfig } from '../../../src/client/client-config.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { resolvedRecord, unresolved } from '../../../src/client/share/dead-letter-log.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startBroker } from '../../../src/index.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
@@ -31,6 +35,36 @@ test("a queue's state of resolved letters is not parsed if it is too large", asy
     await broker.produce('dlq.jobs.resolved', { key, value: JSON.stringify(Array(100_000).fill([0, 0])) });
   }
   await expect(jobs.deadLetters()).rejects.toThrow(/dlq.jobs.resolved has more than 1 MiB .* delete that topic/);
+});
+
+test('inverted and repeated ranges of resolved letters do not repeat letters', async () => {
+  const broker = await startBroker();
+  onTestFinished(() => broker.close());
+  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  await jobs.process(() => {}).ready();
+  await broker.createTopic('dlq.jobs.resolved');
+  const { topicId } = await broker.getTopicMetadata('dlq.jobs');
+  const key = JSON.stringify({ queue: 'jobs', topicId, partition: 0 });
+  await broker.produce('dlq.jobs.resolved', { key, value: '[[1,0],[1,0],[2,3]]' });
+  const cluster = new Cluster(
+    clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${broker.port}`]]), () => ''),
+    { clock: new SystemClock(), random: systemRandom },
+  );
+  onTestFinished(() => cluster.close());
+  const log = {
+    queue: 'jobs',
+    topic: 'dlq.jobs',
+    topicId,
+    bounds: [[0, 4] as const],
+    isReadCommitted: false,
+    startsAtEarliest: true,
+  };
+  expect(await unresolved(cluster, log)).toEqual([
+    [
+      [0, 2],
+      [3, 4],
+    ],
+  ]);
 });
 
 test('the state of resolved letters cannot grow until it is unreadable, but can always shrink', () => {

@@ -18,6 +18,8 @@ const IDLE_MS = 10_000;
  * owns fewer consumers than there are free slots.
  */
 const MAX_CONSUMERS = 1000;
+/** More than a lock takes. It limits a client to about 10,000, because they can all be lost in one step. */
+const LOCK_BYTES = 5000;
 const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
 
 export interface Subscription {
@@ -157,7 +159,7 @@ export function holdLocked(deliveries: readonly Delivery[], memory: MessageMemor
   const reserved = reserve(
     deliveries.map(({ message }) => message),
     memory,
-    bytesOf,
+    (message) => LOCK_BYTES + bytesOf(message),
   );
   for (const [at, { lock }] of deliveries.entries()) {
     if (at < reserved.length) lock.onEnd(() => memory.shrink(reserved[at]!));
