@@ -3,7 +3,7 @@ import { javaLatencyScenario } from '../support/java.mjs';
 
 export default {
   ...javaLatencyScenario({
-    title: 'Java client, end to end, 10,000 records of 1 KB a second over 16 partitions, linger.ms=1, on disk',
+    title: 'Java client, end to end, 10,000 records of 1 KB per second over 16 partitions, linger.ms=1, on disk',
     partitions: 16,
     rate: 10_000,
     recordBytes: 1024,

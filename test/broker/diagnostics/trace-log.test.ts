@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { type Traced, TraceLog } from '../../../src/broker/diagnostics/trace.ts';
 
-/** A request of 30,065 bytes in JSON, with characters of one to four bytes. */
+/** A request of 30,065 bytes in JSON, with characters of one to four bytes. The log needs no other fields. */
 const request = (number: number) =>
   ({ api: 'Produce', topics: [`${number}${'aé€😀'.repeat(3000)}`], partitions: [] }) as unknown as Traced;
 

@@ -33,6 +33,7 @@ const CLEANER = {
   maxIoBytesPerSecond: 1e6,
 };
 const TIERING = { isCopying: true, localRetentionMs: -1, copyLagMs: 0, copyLagBytes: 0 };
+/** The log runs without a broker, so this stands in for the replica manager with only the methods that are called. */
 const NO_REPLICAS = { get: () => ({ checkOnline() {} }), find() {} } as unknown as ReplicaManager;
 
 class Replica extends World {
