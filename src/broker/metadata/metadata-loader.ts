@@ -5,8 +5,8 @@
  */
 
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
-import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggedBatch } from '../raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../raft/messages.ts';
@@ -46,8 +46,11 @@ export class MetadataLoader {
   #epoch = 0;
   #controllerId = -1;
   readonly #listeners: ImageListener[] = [];
-  /** Each partition's last unclean election and the brokers that were in its ISR since, by `<topic ID>:<partition>`. */
-  readonly #uncleanElections = new Map<string, { readonly epoch: number; readonly rejoined: Set<number> }>();
+  /** Each partition's last unclean election and the brokers that were in its ISR since, by topic ID and partition. */
+  readonly #uncleanElections = new Map<
+    string,
+    Map<number, { readonly epoch: number; readonly rejoined: Set<number> }>
+  >();
   readonly #joining: (Omit<Waiter, 'isAwaited'> & { readonly listener: ImageListener })[] = [];
   #waiters: Waiter[] = [];
   #running = false;
@@ -84,7 +87,7 @@ export class MetadataLoader {
 
   /** Returns the leader epoch of a partition's last unclean election. See `MetadataNode.uncleanEpoch`. */
   uncleanEpoch(topicId: string, partition: number, brokerId: number): number | undefined {
-    const election = this.#uncleanElections.get(partitionKey({ topicId, partition }));
+    const election = this.#uncleanElections.get(topicId)?.get(partition);
     return election?.rejoined.has(brokerId) === false ? election.epoch : undefined;
   }
 
@@ -108,6 +111,10 @@ export class MetadataLoader {
     this.#builder = new ImageBuilder(this.#base);
     this.#transaction = undefined;
     for (const batch of content) this.replay(batch);
+    // A snapshot has no records of the topics that were deleted.
+    for (const topicId of this.#uncleanElections.keys()) {
+      if (!this.#builder.hasEdited(topicId)) this.#uncleanElections.delete(topicId);
+    }
     this.#offset = endOffset - 1;
     this.#epoch = epoch;
   }
@@ -193,12 +200,13 @@ export class MetadataLoader {
 
   #apply(record: MetadataRecord): void {
     this.#builder.replay(record);
+    if (record.type === 'RemoveTopicRecord') this.#uncleanElections.delete(record.value.topicId);
     if (record.type !== 'PartitionChangeRecord') return;
     const { topicId, partitionId, leaderRecoveryState, isr } = record.value;
-    const key = partitionKey({ topicId, partition: partitionId });
     if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) {
-      this.#uncleanElections.set(key, { epoch: this.#builder.leaderEpoch(topicId, partitionId), rejoined: new Set() });
-    } else for (const brokerId of isr ?? []) this.#uncleanElections.get(key)?.rejoined.add(brokerId);
+      const epoch = this.#builder.leaderEpoch(topicId, partitionId);
+      getOrInsert(this.#uncleanElections, topicId, () => new Map()).set(partitionId, { epoch, rejoined: new Set() });
+    } else for (const id of isr ?? []) this.#uncleanElections.get(topicId)?.get(partitionId)?.rejoined.add(id);
   }
 
   #run(): void {

@@ -129,3 +129,38 @@ describe('a metadata image', () => {
     expect(failures[0]?.message).toContain('replaying the batch at offset 0 failed');
   });
 });
+
+describe('an unclean election', () => {
+  const place = { topicId: UUID, partitionId: 0 };
+  const created = [
+    topic('t'),
+    metadataRecord('PartitionRecord', 0, { ...place, replicas: [1, 2], isr: [1], leader: 1, leaderEpoch: 4 }),
+  ];
+
+  function elected(): MetadataLoader {
+    const loading = loader();
+    const change = metadataRecord('PartitionChangeRecord', 0, {
+      ...place,
+      isr: [2],
+      leader: 2,
+      leaderRecoveryState: 1,
+    });
+    loading.replay(batch(0, ...created, change));
+    expect(loading.uncleanEpoch(UUID, 0, 1)).toBe(5);
+    return loading;
+  }
+
+  it('is forgotten when its topic is deleted', () => {
+    const loading = elected();
+    loading.replay(batch(3, metadataRecord('RemoveTopicRecord', 0, { topicId: UUID })));
+    expect(loading.uncleanEpoch(UUID, 0, 1)).toBeUndefined();
+  });
+
+  it('outlasts a snapshot only if its topic does', () => {
+    const loading = elected();
+    loading.loadSnapshot([batch(0, ...created)], { endOffset: 10, epoch: 1 });
+    expect(loading.uncleanEpoch(UUID, 0, 1)).toBe(5);
+    loading.loadSnapshot([], { endOffset: 20, epoch: 1 });
+    expect(loading.uncleanEpoch(UUID, 0, 1)).toBeUndefined();
+  });
+});

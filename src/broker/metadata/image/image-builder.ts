@@ -54,6 +54,11 @@ export class ImageBuilder {
     this.#nextProducerId = from.nextProducerId;
   }
 
+  /** Whether a replayed record has added or changed the topic. */
+  hasEdited(topicId: string): boolean {
+    return this.#topics.hasEdited(topicId);
+  }
+
   /** The leader epoch of a partition that a replayed record has changed. */
   leaderEpoch(topicId: string, partition: number): number {
     return this.#topics.leaderEpoch(topicId, partition);

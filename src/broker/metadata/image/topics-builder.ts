@@ -58,6 +58,10 @@ export class TopicsBuilder {
     topic.changed.add(value.partitionId);
   }
 
+  hasEdited(topicId: string): boolean {
+    return this.#edited.has(topicId);
+  }
+
   /** The leader epoch of a partition that this builder has added or changed. */
   leaderEpoch(topicId: string, partition: number): number {
     return this.#edited.get(topicId)!.partitions.get(partition)!.leaderEpoch;
