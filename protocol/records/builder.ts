@@ -113,7 +113,7 @@ export function withCodec(batch: BatchView, compression: CompressionType, stored
 }
 
 /** Writes the size and checksum into the header. */
-function sealed(batch: Buffer): Buffer {
+export function sealed(batch: Buffer): Buffer {
   batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, LENGTH);
   batch.writeUInt32BE(crc32c(batch, ATTRIBUTES), CRC);
   return batch;

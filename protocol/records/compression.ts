@@ -50,7 +50,7 @@ export interface DecompressOptions {
   readonly maxBytes?: number;
   /** The batch's format version (magic). For magic 0, the header checksum of lz4 frames is not verified. */
   readonly magic?: number;
-  /** Allocates the output buffer, for codecs that support it (lz4). Defaults to a fresh allocation. */
+  /** Allocates the output buffer, for lz4 and WebAssembly zstd. Defaults to a fresh allocation. */
   readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
@@ -91,6 +91,6 @@ export function decompress(type: CompressionType, data: Buffer, options: Decompr
     case 'lz4':
       return decompressLz4(data, maxBytes, options.magic === 0, options.allocate);
     case 'zstd':
-      return decompressZstd(data, maxBytes);
+      return decompressZstd(data, maxBytes, options.allocate);
   }
 }

@@ -2,6 +2,7 @@
  * Iterates over the records in a magic 2 batch without allocating an object per record. It validates sizes and lengths
  * like `readRecords`, but is several times faster.
  */
+import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView } from './batch.ts';
 
@@ -120,6 +121,19 @@ export class RecordCursor {
       at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
     }
     return longest;
+  }
+
+  /** Whether all header keys of the current record are valid UTF-8. */
+  get hasUtf8HeaderKeys(): boolean {
+    const bytes = this.#bytes;
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
+      const start = skipVarint(bytes, at);
+      at = start + (uvarint(bytes, at) >>> 1);
+      if (!isUtf8(bytes.subarray(start, at))) return false;
+      const value = uvarint(bytes, at);
+      at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
+    }
+    return true;
   }
 
   /** Whether the current record has a header with one of these keys. */

@@ -16,8 +16,9 @@ export interface Zstd {
   /**
    * Decompresses zstd data. Throws `INVALID_RECORD` if the data is malformed, or `MESSAGE_TOO_LARGE` if the output
    * exceeds `maxBytes`.
+   * @param allocate may be used for the output
    */
-  decompress(data: Buffer, maxBytes: number): Buffer;
+  decompress(data: Buffer, maxBytes: number, allocate?: (bytes: number) => Buffer): Buffer;
 }
 
 /**
@@ -59,6 +60,7 @@ export function wasmZstd(): Zstd {
     capacity: number,
     run: (module: ZstdModule, to: number, from: number) => number,
     fail: (code: number) => Error,
+    allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
   ): Buffer {
     loaded ??= load();
     const module = loaded;
@@ -70,7 +72,9 @@ export function wasmZstd(): Zstd {
       module.HEAPU8.set(data, from);
       const size = run(module, to, from);
       if (module._ZSTD_isError(size) !== 0) throw fail(size);
-      return Buffer.from(module.HEAPU8.subarray(to, to + size));
+      const output = allocate(size);
+      output.set(module.HEAPU8.subarray(to, to + size));
+      return output;
     } catch (failure) {
       // Discard the module, because its memory may be corrupt after a WebAssembly trap.
       if (!(failure instanceof KafkaError)) loaded = undefined;
@@ -93,7 +97,7 @@ export function wasmZstd(): Zstd {
         (code) => new Error(`zstd cannot compress ${data.length} bytes: error ${code}`),
       );
     },
-    decompress(data, maxBytes) {
+    decompress(data, maxBytes, allocate) {
       let capacity = 0;
       for (const frame of zstdFrames(data)) capacity += frame.bound;
       capacity = Math.min(capacity, maxBytes);
@@ -105,6 +109,7 @@ export function wasmZstd(): Zstd {
           code === TARGET_TOO_SMALL && capacity === maxBytes
             ? tooLarge('zstd', maxBytes)
             : corrupt('zstd', `cannot be read: error ${code}`),
+        allocate,
       );
     },
   };

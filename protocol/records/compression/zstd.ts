@@ -24,15 +24,15 @@ export function compressZstd(data: Buffer, level = DEFAULT_LEVEL): Buffer {
   return zstd.compress(data, level);
 }
 
-export function decompressZstd(data: Buffer, maxBytes: number): Buffer {
+export function decompressZstd(data: Buffer, maxBytes: number, allocate?: (bytes: number) => Buffer): Buffer {
   zstd ??= nodeZstd() ?? wasmZstd();
   try {
-    return zstd.decompress(data, maxBytes);
+    return zstd.decompress(data, maxBytes, allocate);
   } catch (failure) {
     const fallback = fallbacks.zstd;
     const isMissing = failure instanceof KafkaError && failure.error === 'UNSUPPORTED_COMPRESSION_TYPE';
     if (!isMissing || fallback === undefined) throw failure;
-    zstd = { compress: zstd.compress, decompress: (...args) => decompressWith(fallback, ...args) };
+    zstd = { compress: zstd.compress, decompress: (bytes, max) => decompressWith(fallback, bytes, max) };
     return zstd.decompress(data, maxBytes);
   }
 }

@@ -201,6 +201,8 @@ export class Deliveries {
         const entry = index.get(id);
         if (entry === undefined || entry.dueMs <= fromMs || this.#stopping.signal.aborted) continue;
         progress.prefetchedMs = entry.dueMs;
+        // A large message is a batch by itself, so reading it twice would only take memory that no permit covers.
+        if (entry.bytes > MAX_BYTES) continue;
         if (last !== undefined && entry.offset >= last.baseOffset && entry.offset <= last.lastOffset) continue;
         // The delivery reads the message again, and reports any error.
         last = await this.#log.prefetch(entry.offset).catch(() => undefined);

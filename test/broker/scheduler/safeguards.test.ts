@@ -5,6 +5,7 @@ import { AclOperation, AclPermission, PatternType, ResourceType } from '../../..
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
 import { Scheduling } from '../../../src/broker/scheduler/decisions.ts';
 import type { SchedulerRequest } from '../../../src/broker/scheduler/records.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
@@ -76,6 +77,41 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   state.endTransaction(0, false);
   expect(schedule(2, 'mallory')).not.toThrow();
 });
+
+test('a transaction ends in one scheduler partition per event loop turn', async () => {
+  const broker = await start();
+  await broker.createTopic('wide', { numPartitions: 6 });
+  const end = vi.spyOn(CoordinatorRuntime.prototype, 'endTransaction');
+  const perTurn: number[] = [];
+  const count = (): void => {
+    if (end.mock.calls.length > 0) perTurn.push(end.mock.calls.length);
+    end.mockClear();
+    timer = setImmediate(count);
+  };
+  let timer = setImmediate(count);
+  onTestFinished(() => {
+    clearImmediate(timer);
+    end.mockRestore();
+  });
+  const messages = Array.from({ length: 6 }, (_, partition) => ({ value: 'a', partition, delayMs: HOUR_MS }));
+  await broker.transaction((tx) => tx.send('wide', messages));
+  await expect.poll(() => perTurn.reduce((sum, ended) => sum + ended, 0)).toBeGreaterThan(1);
+  expect(Math.max(...perTurn)).toBe(1);
+});
+
+test.each(['none', 'zstd'] as const)(
+  'a scheduled record is refused if its header keys would change (%s)',
+  async (compression) => {
+    const broker = await start();
+    const send = async (...key: number[]) => {
+      // Two headers: the key without a value, and `samsa-delay-ms: 1`. Lengths are zigzag varints.
+      const encodedHeaders = Buffer.from([4, 2 * key.length, ...key, 1, 28, ...Buffer.from('samsa-delay-ms'), 2, 0x31]);
+      const batch = buildBatch([{ timestamp: 1000, key: null, value: null, encodedHeaders }], { compression });
+      return (await produce(broker, batch)).errorCode;
+    };
+    expect([await send(0xff), await send(0xef, 0xbf, 0xbd)]).toEqual([ErrorCode.INVALID_RECORD, ErrorCode.NONE]);
+  },
+);
 
 const LONG_QUOTA_WINDOW = { 'quota.window.num': '2', 'quota.window.size.seconds': '3600' };
 

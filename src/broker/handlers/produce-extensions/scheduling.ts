@@ -78,9 +78,10 @@ export async function serveClient(partition: Partition, bytes: Buffer, produce: 
   }
   const rules = { config: log.config, nowMs: clock.now(), name };
   checkRecords(batch, rules);
-  const { rest, scheduled } = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), rules);
-  if (rest.count > 0)
+  const scheduled = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), rules, (rest) => {
+    if (rest.count === 0) return Buffer.alloc(0);
     throw new KafkaError('INVALID_RECORD', 'all records of a scheduler request need a schedule header');
+  });
   return schedulerClient.request(partition, { ...producer, batch: scheduled }, timeoutMs, () =>
     partition.checkOnline(),
   );

@@ -68,9 +68,10 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
     checkSchedulingBytes(batch, bytes, rules.config);
     if (bytes - batch.sizeInBytes > (rules.roomBytes ?? Number.POSITIVE_INFINITY) / SCHEDULED_COPIES)
       throw noRoomError();
-    const { rest, scheduled } = splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules);
-    const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
-    return Buffer.concat([convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules), scheduled]);
+    return splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules, (rest) => {
+      const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
+      return convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules);
+    });
   }
   return work === 'convert' ? convert(batch, targetOf(batch, rules.config), body!, rules) : undefined;
 }

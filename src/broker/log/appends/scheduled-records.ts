@@ -1,8 +1,8 @@
 /** Takes the records with a schedule header out of a client batch, so that they never reach the log (ADR 0098). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, type RecordHeader } from '../../../../protocol/records/batch.ts';
-import { withCodec } from '../../../../protocol/records/builder.ts';
-import { COUNT } from '../../../../protocol/records/layout.ts';
+import { sealed } from '../../../../protocol/records/builder.ts';
+import { ATTRIBUTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/scheduling.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
@@ -43,16 +43,6 @@ export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay
   throw new KafkaError('INVALID_RECORD', message);
 }
 
-export interface SplitBatch {
-  /**
-   * An uncompressed batch with the records that are not scheduled. Like a compacted batch, it keeps its original offset
-   * range and sequence numbers, even if no records remain.
-   */
-  readonly rest: BatchView;
-  /** An uncompressed batch with the scheduled records. It may share memory with the original batch. */
-  readonly scheduled: Buffer;
-}
-
 /** @throws MESSAGE_TOO_LARGE, on which the Java producer splits the batch */
 export function checkSchedulingBytes(batch: BatchView, bodyBytes: number, { maxMessageBytes }: LogConfig): void {
   const allowedBytes = batch.compression === 'none' ? MAX_BYTES : Math.max(MAX_DECOMPRESSED_BYTES, maxMessageBytes);
@@ -63,14 +53,19 @@ export function checkSchedulingBytes(batch: BatchView, bodyBytes: number, { maxM
 }
 
 /**
+ * Returns the result of `encodeRest`, followed by an uncompressed batch with the scheduled records. They are copied at
+ * most once, because the garbage of large ones adds up. The result may share memory with an uncompressed `batch`.
  * @param body the decompressed records of a batch that `checkRecords` has accepted
+ * @param encodeRest receives an uncompressed batch with the records that are not scheduled. Like a compacted batch, it
+ * keeps its original offset range and sequence numbers, even if no records remain.
  * @throws INVALID_RECORD, MESSAGE_TOO_LARGE
  */
 export function splitScheduled(
   batch: BatchView,
   body: Buffer,
   { config, nowMs }: { readonly config: LogConfig; readonly nowMs: number },
-): SplitBatch {
+  encodeRest: (rest: BatchView) => Buffer,
+): Buffer {
   const { maxMessageBytes } = config;
   checkSchedulingBytes(batch, body.length, config);
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
@@ -94,6 +89,9 @@ export function splitScheduled(
     // The count includes the record itself and its schedule header.
     if (cursor.objects - 2 > MAX_SCHEDULED_HEADERS)
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record can have at most ${MAX_SCHEDULED_HEADERS} headers`);
+    // The scheduler decodes the keys, which would change such a key, and could triple its size.
+    if (!cursor.hasUtf8HeaderKeys)
+      throw new KafkaError('INVALID_RECORD', 'the header keys of a scheduled record must be valid UTF-8');
     objects += cursor.objects;
     if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS) {
       const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;
@@ -104,19 +102,22 @@ export function splitScheduled(
     keptFrom = end;
   }
   kept.push(body.subarray(keptFrom));
-  const isUnchanged = taken.length === batch.count && batch.compression === 'none';
-  const scheduled = isUnchanged ? batch.bytes() : withRecords(batch, taken, taken.length);
-  checkHeaders(new BatchView(scheduled), nowMs, config.maxDelayMs);
-  const rest = new BatchView(withRecords(batch, kept, batch.count - taken.length));
+  const rest = new BatchView(sealed(Buffer.concat([headerOf(batch, batch.count - taken.length), ...kept])));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
-  return { rest, scheduled };
+  const first = encodeRest(rest);
+  const isUnchanged = first.length === 0 && rest.count === 0 && batch.compression === 'none';
+  const both = isUnchanged ? batch.bytes() : Buffer.concat([first, headerOf(batch, taken.length), ...taken]);
+  checkHeaders(new BatchView(isUnchanged ? both : sealed(both.subarray(first.length))), nowMs, config.maxDelayMs);
+  return both;
 }
 
-function withRecords(batch: BatchView, parts: readonly Buffer[], count: number): Buffer {
+/** A copy of the batch's header, for `count` uncompressed records. */
+function headerOf(batch: BatchView, count: number): Buffer {
   const header = Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES));
   header.writeInt32BE(count, COUNT);
-  return withCodec(new BatchView(header), 'none', parts);
+  header.writeInt16BE(batch.attributes & ~COMPRESSION_MASK, ATTRIBUTES);
+  return header;
 }
 
 function checkHeaders(scheduled: BatchView, nowMs: number, maxDelayMs: number): void {
