@@ -2,10 +2,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { Lock } from '../../../src/client/share/lock.ts';
+import { Receivers } from '../../../src/client/share/receivers.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
 import { keptBytes, MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
+import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import * as api from '../../support/apis.ts';
 import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
@@ -113,6 +116,50 @@ test('a locked message is charged until it is acknowledged', async () => {
   expect(other.isEmpty()).toBe(false);
   await http.call('POST', '/queues/t/acknowledge', { receipts: [receipt] });
   expect(other.isEmpty()).toBe(true);
+});
+
+test("one client's workers hold about 10,000 locks, however small the messages are", () => {
+  const pools = new MessagePools(0, new SystemClock());
+  const message = { topic: 't', partition: 0, offset: 0, timestamp: 0, key: null, value: null, headers: [] };
+  // `holdLocked` uses nothing else of a lock.
+  const lock = { onEnd() {}, releaseUnused() {} } as Partial<Lock> as Lock;
+  const hold = () => holdLocked(Array(4000).fill({ message, lock, deliveryCount: 1 }), pools.open('mallory')).length;
+  const held = hold() + hold() + hold();
+  expect(held).toBeGreaterThan(9000);
+  expect(held).toBeLessThan(11_000);
+});
+
+test("a worker's partitions are charged while it is open", async () => {
+  const http = await holding(['a']);
+  await http.call('POST', '/topics', { name: 'wide', partitions: 40 });
+  const other = await otherClient(http);
+  other.fill();
+  const refused = await http.call('POST', '/queues/wide/receive');
+  expect([refused.status, refused.body.detail]).toEqual([503, expect.stringContaining('on 40 partitions')]);
+  other.leave();
+  const client = await Client.open(`${http.url}/queues/wide/ws`);
+  await client.until(({ type }) => type === 'ready');
+  expect(other.isEmpty()).toBe(false);
+  client.socket.terminate();
+  await expect.poll(other.isEmpty).toBe(true);
+});
+
+test('messages that arrive for a request that has gone are released at once', async () => {
+  const http = await holding(['a']);
+  const { fetch: fetchShare } = ShareSession.prototype;
+  const add = vi.spyOn(Receivers.prototype, 'add');
+  let isKept: Promise<boolean> | undefined;
+  vi.spyOn(ShareSession.prototype, 'fetch').mockImplementation(async function (this: ShareSession, ...args) {
+    const fetched = await fetchShare.apply(this, args);
+    if (fetched.deliveries.length === 0 || isKept !== undefined) return fetched;
+    const receivers = add.mock.contexts[0] as Receivers;
+    for (const receiver of receivers.all) receiver.resolve([]);
+    isKept = new Promise((resolve) => setImmediate(() => resolve(receivers.hasUnclaimed)));
+    return fetched;
+  });
+  expect((await http.call('POST', RECEIVE)).body.messages).toEqual([]);
+  expect(await isKept).toBe(false);
+  expect((await http.call('POST', RECEIVE)).body.messages).toMatchObject([{ value: 'a', deliveryCount: 1 }]);
 });
 
 test("a WebSocket consumer's message is charged until it is acknowledged", async () => {

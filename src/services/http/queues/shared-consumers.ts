@@ -20,11 +20,14 @@ const IDLE_MS = 10_000;
 const MAX_CONSUMERS = 1000;
 /** More than a lock takes. It limits a client to about 10,000, because they can all be lost in one step. */
 const LOCK_BYTES = 5000;
+/** What a consumer keeps for each partition of its topics, whose leaders it also looks up every two seconds. */
+const PARTITION_BYTES = 1024;
 const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
 
 export interface Subscription {
   readonly groupId: string;
   readonly topics: readonly string[];
+  readonly partitionCount: number;
 }
 
 /** Identifies the requester by user and address, since ACLs depend on both. */
@@ -44,6 +47,7 @@ interface Kept {
   readonly client: LocalClient;
   readonly holder: string;
   readonly memory: MessageMemory;
+  readonly partitions: MessageMemory;
   /** The number of in-flight requests and held locks. */
   uses: number;
   idle: Timer | undefined;
@@ -125,12 +129,14 @@ export class SharedConsumers {
       const sentence = `queue limit reached: ${holder} is already receiving from ${held} different queues`;
       throw new KafkaError('BROKER_NOT_AVAILABLE', sentence);
     }
+    const partitions = holdPartitions(subscription, newMemory());
     const client = newClient();
     const kept = {
       consumer: new ShareConsumer(client.cluster, subscription),
       client,
       holder,
       memory: newMemory(),
+      partitions,
       uses: 0,
       idle: undefined,
       neededBytes: 0,
@@ -142,6 +148,7 @@ export class SharedConsumers {
   #close(key: string, kept: Kept): void {
     if (this.#kept.get(key) !== kept) return;
     this.#kept.delete(key);
+    kept.partitions.close();
     kept.idle?.cancel();
     const closing: Promise<void> = kept.consumer
       .close()
@@ -149,6 +156,15 @@ export class SharedConsumers {
       .then(() => void this.#closing.delete(closing));
     this.#closing.add(closing);
   }
+}
+
+/**
+ * Charges a consumer's partitions to an account of their own, which the caller must close.
+ * @throws NoMemory
+ */
+export function holdPartitions({ partitionCount }: Subscription, memory: MessageMemory): MessageMemory {
+  if (memory.grow(PARTITION_BYTES * partitionCount)) return memory;
+  throw new NoMemory(`, which leaves no room for another worker on ${partitionCount} partitions`);
 }
 
 /**
