@@ -3,6 +3,7 @@
  * Each row gets a new broker, and must produce its `expected` outcome for the user with all permissions.
  */
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -229,6 +230,32 @@ export function featureRows(corpus) {
           );
         await until('the deliveries', isDelivered, 120_000);
         return ['delivered'];
+      };
+    }),
+    row('dead letters: jobs that are slow to compress', 200, async (target, topic) => {
+      const call = (user, path, body) => http(target, user, 'POST', `/queues/${topic}/${path}`, body);
+      await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
+      const value = randomBytes(1_000_000).map((byte) => 97 + (byte & 1));
+      await produce(
+        target,
+        users[1],
+        topic,
+        Array(4).fill([buildBatch([recordOf({ value })], { compression: 'gzip' })]),
+      );
+      const topics = [{ name: 'dlq.jobs', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
+      const letters = async () =>
+        (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0].partitions[0].offset;
+      return async (user) => {
+        for (let rejected = 0; rejected < 4; ) {
+          const response = await call(user, 'receive?max=4&wait=30000');
+          if (!response.ok) return [response.status];
+          const receipts = (await response.json()).messages.map(({ receipt }) => receipt);
+          if (receipts.length === 0) throw new Error('the queue has delivered no job');
+          await call(user, 'acknowledge', { receipts, outcome: 'reject' });
+          rejected += receipts.length;
+        }
+        await until('the dead letters', async () => Number(await letters()) === 4, 120_000);
+        return [200];
       };
     }),
     deadLetters('4 MB of resolved ranges', 'MESSAGE_TOO_LARGE', (queue) => {

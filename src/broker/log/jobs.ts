@@ -1,13 +1,14 @@
 /** Defines the jobs that the log runs on worker threads, and how their errors are serialized. */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
+import { compressionJob } from '../../common/records/compression.ts';
 import { excerpt } from '../../common/records/excerpt.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
 import { preparation } from './appends/preparation.ts';
 import { compactionJob } from './compaction/compaction-job.ts';
 import { timeLookup } from './time-lookup.ts';
 
-export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job] as const;
+export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job, compressionJob] as const;
 
 interface ErrorMessage {
   readonly message: string;

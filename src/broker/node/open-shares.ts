@@ -37,6 +37,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     settings,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
     excerpt: excerptsBy(executor),
+    executor,
     budget: new DeadLetterBudget(clock),
     warn,
     createTopic: (name, configs) => topics.createWith(name, configs),

@@ -16,6 +16,8 @@ import { retry } from '../../common/async/retry.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import { compressionJob } from '../../common/records/compression.ts';
 import { type Excerpt, MAX_HEADERS } from '../../common/records/excerpt.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
@@ -60,6 +62,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
   readonly excerpt: Excerpt;
+  readonly executor: Executor;
   readonly budget: DeadLetterBudget;
   readonly warn: SharePorts['warn'];
   /**
@@ -363,9 +366,14 @@ async function send(
   ports: DeadLetterPorts,
 ): Promise<number> {
   const plain = buildBatch(letters);
+  // If the worker thread fails, the letters are stored uncompressed rather than lost.
   const packed =
-    compression === 'none' || plain.length < MIN_COMPRESSED_BYTES ? plain : buildBatch(letters, { compression });
-  const batch = packed.length < plain.length ? packed : plain;
+    compression === 'none' || plain.length < MIN_COMPRESSED_BYTES
+      ? plain
+      : await ports.executor
+          .run(compressionJob, { batch: plain, compression }, { client: dead.group.client })
+          .catch(() => plain);
+  const batch = packed.length < plain.length ? Buffer.from(packed.buffer, packed.byteOffset, packed.length) : plain;
   const counts = dead.group.deadLetters;
   const topic = ports.image().topicsByName.get(name);
   if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);
