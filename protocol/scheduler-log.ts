@@ -3,6 +3,7 @@
  * with its record type, and a value with its version, both as int16.
  */
 import { array, bytes, type Fields, int32, int64, message, string, uuid } from './schema/table.ts';
+import { Reader } from './wire/reader.ts';
 
 export const SchedulerRecordType = { MESSAGE: 0, RECEIPTS: 1, DELIVERY: 2 } as const;
 
@@ -28,6 +29,29 @@ export const messageValue = schedulerSchema('ScheduledMessageValue', {
   /** The principal that scheduled the message, or its address if it was anonymous. It may cancel the message. */
   owner: string('0', { tagged: '0+', tag: 1 }),
 });
+
+/** Tagged fields take two bytes in a record, but as much memory and time as a header once they are decoded. */
+const MAX_TAGGED_FIELDS = 8;
+
+/** Returns a reader for the body of a key or value that another cluster has written, and that is thus untrusted. */
+export function foreignReader(keyOrValue: Buffer): Reader {
+  const reader = new Reader(keyOrValue);
+  reader.int16();
+  reader.taggedFieldsLeft = MAX_TAGGED_FIELDS;
+  return reader;
+}
+
+/**
+ * Counts the headers of a `messageValue` without decoding them.
+ * @throws DecodeError
+ */
+export function headerCountOf(value: Buffer): number {
+  // The headers follow the target, the due time, the key and the value.
+  const reader = foreignReader(value);
+  reader.slice(16 + 4 + 8);
+  for (let field = 0; field < 2; field++) reader.slice(Math.max(reader.bytesLength(true), 0));
+  return reader.arrayLength(true, 3);
+}
 
 export const deliveryKey = schedulerSchema('ScheduledDeliveryKey', targetFields);
 export const deliveryValue = schedulerSchema('ScheduledDeliveryValue', {

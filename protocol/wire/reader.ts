@@ -34,6 +34,8 @@ export class Reader {
   readonly end: number;
   /** @internal How many more array elements and tagged fields may be read before `TooManyElements` is thrown. */
   elementsLeft = MAX_ELEMENTS;
+  /** @internal How many more tagged fields may be read. Incremental decoding cannot pause between them. */
+  taggedFieldsLeft = MAX_ELEMENTS;
   /** @internal Describes the first value that exceeded a limit of `request-limits.ts`. */
   violation: string | undefined;
   readonly #names: NameCache | undefined;
@@ -245,6 +247,8 @@ export class Reader {
       );
     }
     this.#count(count);
+    this.taggedFieldsLeft -= count;
+    if (this.taggedFieldsLeft < 0) throw new DecodeError(`too many tagged fields before byte ${this.position}`);
     return count;
   }
 

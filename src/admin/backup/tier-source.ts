@@ -7,7 +7,7 @@ import { decompress } from '../../../protocol/records/compression.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
 import { describeSegment, folderOf, type StoredSegment } from '../../common/storage/manifest.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
 import { BackupError, DamagedObject, damage, readObject } from './archive.ts';
@@ -16,6 +16,8 @@ import type { RestoreSource, SourcePartition, SourceSegment, SourceTopic } from 
 const OBJECT_KEY = /^(([\w.-]+)-([\w-]{22})\/(\d{1,9})\/(\d{20})-[\w-]{22})\.(log|rsm-manifest)$/;
 const CHUNK_BYTES = 4 * 1024 ** 2;
 const PARALLEL_READS = 16;
+/** One object name can imply a billion partitions, and each takes memory even if its topic is not restored. */
+const MAX_PARTITIONS = 500_000;
 
 interface Found extends TopicIdPartition {
   /** The object key prefix that all of the segment's objects share. Each object adds its own suffix, such as `.log`. */
@@ -47,8 +49,13 @@ export async function tierSource(
   }
   if (found.size === 0)
     throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
-  const byTopic = new Map<string, Found[]>();
-  for (const each of found.values()) getOrInsert(byTopic, each.topicId, () => []).push(each);
+  const byTopic = groupBy([...found.values()], ({ topicId }) => topicId);
+  if ([...byTopic.values()].reduce((sum, each) => sum + uploadedPartitions(each), 0) > MAX_PARTITIONS) {
+    const { stem } = [...found.values()].reduce((a, b) => (b.partition > a.partition ? b : a));
+    throw new BackupError(
+      `the object names in ${store.name} imply over ${MAX_PARTITIONS} partitions; remove stray objects such as ${stem}.log`,
+    );
+  }
   for (const [name, count] of partitionCounts) {
     // The bucket may hold several topics with this name if the topic was recreated, and their partition counts may
     // differ.
@@ -105,8 +112,9 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
   const damaged = segments.flatMap(({ description }) => (description instanceof DamagedObject ? [description] : []));
   const warnings: string[] = [];
   const count = Math.max(uploadedPartitions(segments), partitionCounts.get(topic) ?? 0);
+  const byPartition = groupBy(segments, ({ partition }) => partition);
   const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
-    const own = segments.filter((each) => each.partition === partition);
+    const own = byPartition.get(partition) ?? [];
     const spans = lineage(copiesIn(own));
     const startOffset = spans[0]?.copy.startOffset ?? 0;
     const endOffset = spans.at(-1)?.nextOffset ?? 0;

@@ -12,18 +12,21 @@ import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import {
   deliveryKey,
   deliveryValue,
+  foreignReader,
+  headerCountOf,
   messageKey,
   SCHEDULER_SHARE,
   SchedulerRecordType,
 } from '../../../protocol/scheduler-log.ts';
 import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { Reader } from '../../../protocol/wire/reader.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { count } from '../../common/collections/wording.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
 import { totalLimit } from './limits.ts';
@@ -37,7 +40,8 @@ const MAX_DELIVERY_BYTES = 8 * 1024;
 /** The largest batches of a scheduler have a few ten thousand tombstones. */
 const MAX_BATCH_RECORDS = 200_000;
 const REQUEST_BYTES = 512 * 1024;
-const RECORD_OVERHEAD_BYTES = 128;
+/** The weight of each record and header, because the scheduler decodes a request in one step. */
+const OBJECT_BYTES = 128;
 /** A key or value starts with an int16. */
 const PREFIX_BYTES = 2;
 const MAX_MESSAGES_CONFIG = 'samsa.scheduler.max.messages';
@@ -77,8 +81,11 @@ export function isAtOrBefore(baseSequence: number, lastSequence: number | undefi
   return lastSequence !== undefined && (lastSequence - baseSequence) << 1 >= 0;
 }
 
-/** Returns the sorted offsets of the records that hold the pending messages of the copied partitions. */
-export async function findPending(log: SchedulerLog, copies: Copies): Promise<Float64Array> {
+/**
+ * Returns the sorted offsets of the records that hold the pending messages of the copied partitions.
+ * @param scheduler lets a broker that runs this serve its clients in between
+ */
+export async function findPending(log: SchedulerLog, copies: Copies, scheduler?: Scheduler): Promise<Float64Array> {
   const pending = new Map<IntegerKey, number>();
   const uncommitted = new Map<IntegerKey, IntegerKey[]>();
   /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
@@ -86,13 +93,13 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
   const inDoubt = new Map<IntegerKey, Delivery & { readonly copy: CopyOfTarget }>();
   let uncommittedCount = 0;
   const addDelivery = (key: Buffer, value: Buffer): void => {
-    const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(new Reader(key, PREFIX_BYTES))));
+    const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(foreignReader(key))));
     if (copy === undefined || value.length > MAX_DELIVERY_BYTES) return;
-    const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(new Reader(value, PREFIX_BYTES));
+    const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(foreignReader(value));
     const delivery = { producerId, baseSequence, copy };
     for (const id of ids.map(integerKey)) if (pending.has(id)) inDoubt.set(id, delivery);
   };
-  const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(new Reader(key!, PREFIX_BYTES)).id);
+  const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(foreignReader(key!)).id);
   const isChange = ({ key, value }: Record): boolean =>
     value === null ? pending.has(idOf(key)) && !inDoubt.has(idOf(key)) : copies.has(partitionKey(targetOf(value)));
   const addMessage = (batch: BatchView, { key, value, offset }: Record): void => {
@@ -110,7 +117,7 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
       if (uncommitted.size > MAX_OPEN_TRANSACTIONS) throw tooMany(`${MAX_OPEN_TRANSACTIONS} open transactions`);
     }
   };
-  const endTransaction = (batch: BatchView, marker: Record): void => {
+  function* endTransaction(batch: BatchView, marker: Record): Generator<undefined, void> {
     const messages = uncommitted.get(integerKey(batch.producerId)) ?? [];
     uncommitted.delete(integerKey(batch.producerId));
     uncommittedCount -= messages.length;
@@ -118,14 +125,17 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
     for (const id of messages) {
       if (isCommit && held.has(id)) pending.set(id, held.get(id)!);
       held.delete(id);
+      yield;
     }
-  };
-  for await (const chunk of log.read()) {
+  }
+  function* replay(chunk: readonly BatchView[]): Generator<undefined, void> {
     for (const batch of chunk) {
+      yield;
       const isBeforeCut = log.isBeforeCut(batch);
       for (const record of schedulerRecords(batch)) {
+        yield;
         if (batch.isControl) {
-          if (isBeforeCut) endTransaction(batch, record);
+          if (isBeforeCut) yield* endTransaction(batch, record);
         } else if (typeOf(record) === SchedulerRecordType.MESSAGE) {
           if (isBeforeCut) addMessage(batch, record);
           else if (log.onLateChange !== undefined && isChange(record)) log.onLateChange();
@@ -135,7 +145,12 @@ export async function findPending(log: SchedulerLog, copies: Copies): Promise<Fl
       }
     }
   }
-  for (const [id, delivery] of inDoubt) if (await delivery.copy.has(delivery)) pending.delete(id);
+  const slices = scheduler?.slices();
+  for await (const chunk of log.read()) await (slices?.begin().run(replay(chunk)) ?? runToEnd(replay(chunk)));
+  for (const [id, delivery] of inDoubt) {
+    if (slices?.isOver) await slices.pause();
+    if (await delivery.copy.has(delivery)) pending.delete(id);
+  }
   return Float64Array.from(pending.values()).sort();
 }
 
@@ -200,7 +215,9 @@ export async function copyPending(
   };
   for await (const chunk of offsets.length === 0 ? [] : log.read()) {
     const requests = new Map<TopicPartition, { records: NewRecord[]; bytes: number }>();
+    const slices = cluster.ports.scheduler?.slices().begin();
     for (const batch of chunk) {
+      if (slices?.isOver) await slices.pause();
       while (offsets[next]! < batch.baseOffset) next++;
       if (batch.isControl || !(offsets[next]! < batch.nextOffset)) continue;
       for (const { offset, key, value } of schedulerRecords(batch)) {
@@ -209,7 +226,7 @@ export async function copyPending(
         if (!place) continue;
         const request = getOrInsert(requests, place, () => ({ records: [], bytes: 0 }));
         request.records.push({ timestamp: 0, key, value });
-        request.bytes += RECORD_OVERHEAD_BYTES + value.length;
+        request.bytes += OBJECT_BYTES * (1 + headerCountOf(value)) + (key?.length ?? 0) + value.length;
         if (request.bytes < REQUEST_BYTES) continue;
         requests.delete(place);
         await send(place, request.records);
@@ -248,6 +265,6 @@ function typeOf({ key }: Record): number | undefined {
 
 /** Reads the first two fields of a `messageValue`, without decoding its payload. */
 function targetOf(value: Buffer): Target {
-  const reader = new Reader(value, PREFIX_BYTES);
+  const reader = foreignReader(value);
   return { topicId: reader.uuid(), partition: reader.int32() };
 }

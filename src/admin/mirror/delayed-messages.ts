@@ -136,7 +136,7 @@ export async function copyDelayedMessages(
       isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
       onLateChange: () => void late++,
     };
-    copied += await copyPending(destination, log, copies, await findPending(log, copies));
+    copied += await copyPending(destination, log, copies, await findPending(log, copies, destination.ports.scheduler));
   }
   return { copied, arrived, late };
 }

@@ -1,9 +1,12 @@
 /** Encodes and decodes the records of __scheduled_messages, and the requests that brokers send to its leaders. */
 
+import { codec } from '../../../protocol/codec.ts';
 import type { RecordHeader } from '../../../protocol/records/batch.ts';
 import {
   deliveryKey,
   deliveryValue,
+  foreignReader,
+  headerCountOf,
   messageKey,
   messageValue,
   SchedulerRecordType,
@@ -12,7 +15,6 @@ import {
 } from '../../../protocol/scheduler-log.ts';
 import { array, bool, bytes, type Decoded, int16, int32, int64, string } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
-import { Reader } from '../../../protocol/wire/reader.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
 import type { RecordSerde } from '../coordinator/runtime/shard.ts';
 import { MAX_SCHEDULED_HEADERS } from '../log/appends/scheduled-records.ts';
@@ -145,7 +147,11 @@ export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
     if (key === null) throw new DecodeError('__scheduled_messages record has no key');
     switch (key.readInt16BE(0)) {
       case MESSAGE:
-        return { kind: 'message', key: bodyOf(messageKey, VERSION, key), value: value && decodeMessage(value) };
+        return {
+          kind: 'message',
+          key: bodyOf(messageKey, VERSION, key),
+          value: value && messageOf(bodyOf(messageValue, VERSION, value)),
+        };
       case RECEIPTS:
         return {
           kind: 'receipts',
@@ -164,8 +170,8 @@ export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
   },
 };
 
-function decodeMessage(bytes: Buffer): ScheduledMessage {
-  const { topicId, partition, dueMs, key, value, headers, originalId, owner } = bodyOf(messageValue, VERSION, bytes);
+function messageOf(decoded: Decoded<typeof messageValue>): ScheduledMessage {
+  const { topicId, partition, dueMs, key, value, headers, originalId, owner } = decoded;
   const named = headers.map((header) => ({ key: header.key.toString(), value: header.value }));
   return { topicId, partition, dueMs, key, value, headers: named, originalId, owner };
 }
@@ -176,14 +182,9 @@ function decodeMessage(bytes: Buffer): ScheduledMessage {
  */
 export function decodeCopy(key: Buffer | null, value: Buffer | null): ScheduledMessage & { originalId: number } {
   if (key === null || value === null) throw new DecodeError('a copied message needs a key and a value');
-  // Count the headers before decoding them. They follow the target, the due time, the key and the value.
-  const reader = new Reader(value);
-  reader.slice(2 + 16 + 4 + 8);
-  for (let field = 0; field < 2; field++) reader.slice(Math.max(reader.bytesLength(true), 0));
-  if (reader.arrayLength(true, 3) > MAX_SCHEDULED_HEADERS)
-    throw new DecodeError('a copied message has too many headers');
-  const { originalId = -1, ...message } = decodeMessage(value);
-  const id = originalId < 0 ? bodyOf(messageKey, VERSION, key).id : originalId;
+  if (headerCountOf(value) > MAX_SCHEDULED_HEADERS) throw new DecodeError('a copied message has too many headers');
+  const { originalId = -1, ...message } = messageOf(codec(messageValue, VERSION).decode(foreignReader(value)));
+  const id = originalId < 0 ? codec(messageKey, VERSION).decode(foreignReader(key)).id : originalId;
   // A message without an original ID would not count as a copy.
   if (!(id >= 0 && Number.isSafeInteger(id))) throw new DecodeError(`a copied message has the invalid ID ${id}`);
   return { ...message, originalId: id };

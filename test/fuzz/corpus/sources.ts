@@ -209,6 +209,16 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
     responses: { ListGroupsRequest: () => ({ groups: times(100_001, (i) => ({ groupId: `${i}` })) }) },
     problem: /more than 50000 groups/,
   }),
+  'many tagged fields': () => {
+    const unknownTaggedFields = times(10_000, (tag) => ({ tag, data: Buffer.alloc(0) }));
+    return {
+      topics: { data: [] },
+      responses: {
+        ListGroupsRequest: () => ({ groups: times(11, (i) => ({ groupId: `${i}`, unknownTaggedFields })) }),
+      },
+      problem: /too many tagged fields/,
+    };
+  },
   'unfinished responses from many brokers': () => ({
     topics: { data: [] },
     brokers: 20,

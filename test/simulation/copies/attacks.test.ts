@@ -5,13 +5,14 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { BatchView } from '../../../protocol/records/batch.ts';
+import { BatchView, type NewRecord } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
+import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
@@ -24,18 +25,21 @@ import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mi
 import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { Log } from '../../../src/broker/log/log.ts';
-import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
+import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
+import { decodeCopy, schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
-import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { InlineExecutor, runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
 import * as api from '../../support/apis.ts';
 import { CLIENT } from '../broker-cluster.ts';
-import { AUTHORIZER, Sites } from './sites.ts';
+import { AUTHORIZER, Sites, signal } from './sites.ts';
 
 async function start(settings = {}) {
   const world = new Sites(1);
@@ -503,7 +507,9 @@ it('a delivery is not mistaken for a batch of an earlier cluster that had the sa
   }
 });
 
-it('dead letters of compressed jobs are stored compressed', async () => {
+it('dead letters of compressed jobs are stored compressed, which is left to a worker thread', async () => {
+  const run = vi.spyOn(InlineExecutor.prototype, 'run');
+  onTestFinished(() => run.mockRestore());
   const world = new Sites(1);
   const site = await world.open();
   await world.createQueue(site);
@@ -516,6 +522,7 @@ it('dead letters of compressed jobs are stored compressed', async () => {
   await world.work(site, () => 'reject');
   expect(await world.deadLetters(site)).toEqual([job]);
   expect(replicas.get({ topic: 'dlq.jobs', partition: 0 }).log.sizeInBytes).toBeLessThan(2000);
+  expect(run.mock.calls.map(([{ name }]) => name)).toContain('compression');
 });
 
 it('dead letters that are much larger than their originals are written slowly', async () => {
@@ -585,6 +592,49 @@ it.each([
   await expect(findPending(log, new Map())).rejects.toThrow('no scheduler has written');
 });
 
+/** A tagged field section with `count` empty fields. */
+const tags = (count: number) => Buffer.concat([Buffer.from([count]), Buffer.alloc(2 * count, Buffer.from([9, 0]))]);
+const logOf = (...records: NewRecord[]) => ({
+  async *read() {
+    yield [new BatchView(buildBatch(records))];
+  },
+  isBeforeCut: () => true,
+});
+
+it.each([
+  ['a message key', Buffer.alloc(10), null],
+  ['a delivery key', Buffer.concat([Buffer.from([0, 2]), Buffer.alloc(20)]), Buffer.alloc(16)],
+])("%s in a source's scheduler log cannot have many tagged fields", async (_, fields, value) => {
+  const find = (count: number) =>
+    findPending(logOf({ timestamp: 0, key: Buffer.concat([fields, tags(count)]), value }), new Map());
+  expect(await find(1)).toHaveLength(0);
+  await expect(find(100)).rejects.toThrow('too many tagged fields');
+});
+
+it('the headers of a copied message cannot have many tagged fields between them', () => {
+  const decode = (headers: number) => () => {
+    // The version, target, due time, null key and null value, and then headers with an empty key and no value.
+    const each = Array(headers).fill(Buffer.concat([Buffer.from([1, 0]), tags(1)]));
+    return decodeCopy(
+      Buffer.alloc(11),
+      Buffer.concat([Buffer.alloc(32), Buffer.from([headers + 1]), ...each, tags(0)]),
+    );
+  };
+  expect(decode(1)).not.toThrow();
+  expect(decode(100)).toThrow('too many tagged fields');
+});
+
+it("a broker can serve its clients between the records of a source's scheduler log", async () => {
+  const clock = new SystemClock();
+  let nowMs = 0;
+  vi.spyOn(clock, 'monotonic').mockImplementation(() => nowMs++);
+  const scheduler = new Scheduler(clock);
+  const wait = vi.spyOn(scheduler, 'wait');
+  const log = logOf(...Array(20).fill({ timestamp: 0, key: Buffer.alloc(11), value: null }));
+  await findPending(log, new Map(), scheduler);
+  expect(wait.mock.calls.length).toBeGreaterThanOrEqual(20);
+});
+
 it("a source's scheduler log cannot have any number of open transactions", async () => {
   const log = {
     async *read() {
@@ -618,6 +668,32 @@ it('a message that is cancelled before its transaction commits is not copied', a
   };
   expect(await pendingIn(scheduled, commit)).toHaveLength(1);
   expect(await pendingIn(scheduled, message(null, {}), commit)).toHaveLength(0);
+});
+
+it('copied delayed messages are stored a few thousand headers at a time', async () => {
+  const { world, old, fresh } = await start();
+  const headers = Array(1000).fill({ key: '', value: null });
+  const messages = Array(20).fill({ value: 'a', partition: 0, delayMs: 3_600_000, headers });
+  await world.finish(new Producer(old.cluster).send('a', messages));
+  await world.backUp(old);
+  const handle = vi.spyOn(MessageScheduler.prototype, 'handle');
+  onTestFinished(() => handle.mockRestore());
+  await world.restore(fresh);
+  const counts = handle.mock.calls.flatMap(([, { isCopy, batch }]) => (isCopy ? [new BatchView(batch!).count] : []));
+  expect(counts.reduce((sum, count) => sum + count)).toBe(20);
+  expect(Math.max(...counts)).toBeLessThanOrEqual(5);
+});
+
+it('an object name in a tiered storage bucket cannot ask for any number of partitions', async () => {
+  const key = `t-${'A'.repeat(22)}/600000/${'0'.repeat(20)}-${'B'.repeat(22)}.log`;
+  const store = {
+    name: 'the bucket',
+    async *list() {
+      yield { key };
+    },
+  };
+  // A segment without a manifest is only listed.
+  await expect(tierSource(store as never, signal).then(() => {})).rejects.toThrow(`stray objects such as ${key}`);
 });
 
 it("a writer that uses the scheduler's producer ID with a higher epoch does not stop deliveries", async () => {

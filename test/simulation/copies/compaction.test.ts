@@ -103,6 +103,25 @@ it.each([
   expect(batches.flatMap((batch) => [...records(batch)]).at(-1)).toMatchObject({ offset: 4, key: Buffer.from('a') });
 });
 
+it('a topic that is created while a backup starts is not archived without its offsets', async () => {
+  const { world, old, fresh } = await start();
+  await world.createQueue(old);
+  const { metadata } = Cluster.prototype;
+  let late: Promise<unknown> | undefined;
+  const spy = vi.spyOn(Cluster.prototype, 'metadata').mockImplementation(async function (this: Cluster, ...args) {
+    const listed = await metadata.apply(this, args);
+    if (args[0] !== null) return listed;
+    late ??= new Producer(old.cluster).send('late', [{ value: 'a' }]);
+    await late;
+    return listed;
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.backUp(old);
+  expect(late).toBeDefined();
+  const restored = (await world.restore(fresh)).topics.map(({ topic }) => topic);
+  expect([restored.includes('orders'), restored.includes('late')]).toEqual([true, false]);
+});
+
 it('a backup keeps delayed messages that are delivered and compacted away before they are copied', async () => {
   const { world, old, fresh, send } = await start();
   const producer = new Producer(old.cluster);
