@@ -6,8 +6,8 @@
  * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
  */
 
-/** Smaller buffers are not pooled: Node allocates them cheaply. */
-export const MIN_POOLED_BYTES = 16 * 1024;
+/** Smaller buffers are not pooled: Node cuts them from a pool of its own. */
+export const MIN_POOLED_BYTES = 4 * 1024;
 /**
  * The number of buffer size classes per power of two. With four, a buffer uses at most 25% more memory than was
  * requested.
