@@ -1,6 +1,8 @@
 /**
  * Four consumers repeatedly read one partition from the beginning. The log is 30 times the size of Samsa's own cache.
  */
+import { closeSync, fsyncSync, openSync, readdirSync, readSync } from 'node:fs';
+import { join } from 'node:path';
 import { startOnDisk } from '../support/brokers.mjs';
 import { batchOf } from '../support/frames.mjs';
 import { figuresOf, runLoads } from '../support/load.mjs';
@@ -22,7 +24,22 @@ export default {
     return { ...broker, log: { topicId: topic.topicId, partitions: [0], endOffsets: await topic.endOffsets() } };
   },
   async run(broker, timing) {
+    loadIntoPageCache(broker.folder);
     const run = await runLoads(broker, [['fetch', { ...broker.log, address: broker.address, connections: 4 }]], timing);
     return figuresOf(run.reports, run);
   },
 };
+
+/**
+ * Flushes and reads every segment, so that a run measures neither writeback nor the disk. Some virtual machines evict
+ * the pages of one broker while the other is measured, even though memory is free.
+ */
+function loadIntoPageCache(folder) {
+  const buffer = Buffer.allocUnsafe(1024 ** 2);
+  for (const path of readdirSync(folder, { recursive: true }).filter((each) => each.endsWith('.log'))) {
+    const descriptor = openSync(join(folder, path));
+    fsyncSync(descriptor);
+    while (readSync(descriptor, buffer) > 0);
+    closeSync(descriptor);
+  }
+}

@@ -30,7 +30,7 @@ export function killBrokers() {
 }
 
 /**
- * Starts a broker. Returns `{ name, pid, address, readyMs, topics, stop }`.
+ * Starts a broker. Returns `{ name, pid, address, folder, readyMs, topics, stop }`.
  * @param folder the parent of the new data directory
  * @param profile where Samsa writes its CPU profile on shutdown
  * @param tls the result of `tlsListener`, to add a TLS listener
@@ -46,7 +46,7 @@ export async function startBroker(name, { folder, profile, tls }, more = []) {
   running.add(entry);
   try {
     const broker = await startWithTopics(name, where, [...settings, ...more]);
-    return { ...broker, stop: () => broker.stop().finally(forget) };
+    return { ...broker, folder: entry.folder, stop: () => broker.stop().finally(forget) };
   } catch (error) {
     entry.killing.abort();
     forget();
