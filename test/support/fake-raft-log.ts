@@ -28,6 +28,10 @@ export class FakeRaftLog implements RaftLog {
     return [...batches(this.#written)].at(-1)?.nextOffset ?? 0;
   }
 
+  get recoveryPoint(): number {
+    return [...batches(this.#disk.bytes)].at(-1)?.nextOffset ?? 0;
+  }
+
   get sizeInBytes(): number {
     return this.#written.length;
   }

@@ -163,6 +163,7 @@ function openLogs(
     offsetCheckpointIntervalMs: config.logFlushOffsetCheckpointIntervalMs,
     highWatermarkCheckpointIntervalMs: config.replicaHighWatermarkCheckpointIntervalMs,
     producerExpirationCheckIntervalMs: config.producerIdExpirationCheckIntervalMs,
+    flushedMetadataOffset: () => metadata.quorum.flushedOffset,
     topicId: (name) => metadata.image().topicsByName.get(name)?.id,
     topicName: (topicId) => metadata.image().topicsById.get(topicId)?.name,
     assignedLogs: (directoryId) =>

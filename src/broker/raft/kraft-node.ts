@@ -176,6 +176,14 @@ export class KRaftNode {
     return this.#core.voters;
   }
 
+  /**
+   * The offset below which this node's log is on disk. On the leader, it can be below the high watermark,
+   * because the followers alone can commit a record.
+   */
+  get flushedOffset(): number {
+    return this.#core.log.recoveryPoint;
+  }
+
   /** The kraft.version level: 0 if the voters are configured statically, 1 if they are stored in the log. */
   get kraftVersion(): number {
     return this.#core.history.kraftVersion;

@@ -4,6 +4,8 @@ import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 export interface RaftLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
+  /** All records below this offset have been flushed. */
+  readonly recoveryPoint: number;
   /** The total size of the segment files. */
   readonly sizeInBytes: number;
   /** Appends complete batches, and resolves with the offset assigned to the first one as `baseOffset`. */

@@ -39,6 +39,7 @@ class StorageCluster extends BrokerCluster {
   /** The machines whose current process has seen a failed flush. Only these may exit. */
   readonly #failedDisks = new Set<SimulatedMachine>();
   readonly #heals: (() => void)[] = [];
+  #extraTopics = 0;
   /** The machines that may lose unflushed data. */
   fragile: readonly SimulatedMachine[] = [];
 
@@ -47,7 +48,9 @@ class StorageCluster extends BrokerCluster {
     if (node === undefined) return;
     const { machine } = node;
     const dice = this.random.float();
-    if (dice < 0.5) this.crash(machine);
+    const { controller } = this;
+    if (dice < 0.15 && controller !== undefined && this.fragile.includes(controller.machine)) this.outrun(controller);
+    else if (dice < 0.5) this.crash(machine);
     else if (dice < 0.6) for (const each of this.machines) this.crash(each);
     else if (dice < 0.8 || !this.fragile.includes(machine)) this.restart(node);
     else {
@@ -58,6 +61,17 @@ class StorageCluster extends BrokerCluster {
       };
       this.#heals.push(machine.disk.inject({ operation: 'sync', code: 'EIO', times: 1, onStruck }));
     }
+  }
+
+  /** Makes the controller lose power after its followers have committed a change that it has not flushed itself. */
+  outrun(controller: Node): void {
+    const { machine } = controller;
+    if (machine.hangingFlushes !== undefined) return;
+    this.tell(`the metadata flushes of ${machine.name} hang`);
+    machine.hangingFlushes = /__cluster_metadata-0\/\d+\.log$/;
+    this.createTopic(controller, `extra${++this.#extraTopics}`, IDS.length, {}, 1).catch(() => {});
+    // Leave time for a high watermark checkpoint, but end before `recover` does.
+    this.time.after(900, () => void (machine.hangingFlushes && this.crash(machine, true)));
   }
 
   override crash(machine: SimulatedMachine, losesPower = this.chance(0.5)): void {

@@ -42,7 +42,7 @@ const STORAGE_SETTINGS = {
   'transaction.state.log.num.partitions': '1',
   'log.roll.ms': '500',
   'metadata.log.max.record.bytes.between.snapshots': '1500',
-  'internal.metadata.log.segment.bytes': '2000',
+  'metadata.log.segment.ms': '300',
   'metadata.max.retention.bytes': '3000',
 };
 

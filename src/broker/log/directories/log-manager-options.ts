@@ -33,6 +33,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;
   readonly diskSpaces?: ReadonlyMap<string, DiskSpace>;
+  /** The offset below which this node's metadata log is on disk. Default: all of it. */
+  readonly flushedMetadataOffset?: () => number;
   /** Resolves a topic ID to its name. At startup, a log with an unknown topic ID is set aside as `-stray`. */
   readonly topicName?: (topicId: string) => string | undefined;
   /** Resolves a topic name to its ID. Used to repair a corrupt `partition.metadata`. */

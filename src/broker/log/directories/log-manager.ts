@@ -351,11 +351,16 @@ export class LogManager {
    * later startup can detect that the metadata log is older than the partition logs.
    */
   async checkpointHighWatermarks(): Promise<void> {
+    // Startup refuses a metadata log that is damaged up to the stored offset, so that offset must be flushed. It is read
+    // only once, because a directory with a lower offset than the others is taken for an old copy.
+    const flushed = this.#options.flushedMetadataOffset?.() ?? Number.POSITIVE_INFINITY;
+    const applied = this.#metadataOffset;
+    const metadataOffset = applied === undefined || flushed === 0 ? undefined : Math.min(applied, flushed - 1);
     await this.#directories.forEachOnline(async (home) => {
       for (const [name, held] of this.#logs) if (held.home === home) home.inventory.add(name, held.log.topicId);
       await home.inventory.save();
       await home.writeHighWatermarks(() => {
-        const offset = this.#metadataOffset ?? home.highWatermark(METADATA_PARTITION);
+        const offset = metadataOffset ?? home.highWatermark(METADATA_PARTITION);
         const metadata = offset === undefined ? [] : [{ ...METADATA_PARTITION, offset }];
         return [
           ...metadata,

@@ -60,7 +60,7 @@ export interface MemoryFileSystemOptions {
    * A hook that simulates disk latency. It is awaited before each asynchronous operation. By default, operations take
    * no time.
    */
-  readonly takeTime?: (operation: FileOperation) => Promise<void>;
+  readonly takeTime?: (operation: FileOperation, path: string) => Promise<void>;
 }
 
 /** The operations that change the disk. */
@@ -78,7 +78,7 @@ export class MemoryFileSystem implements FileSystem {
   readonly #tracksDurability: boolean;
   readonly #random: Random;
   readonly #now: () => number;
-  readonly #takeTime: ((operation: FileOperation) => Promise<void>) | undefined;
+  readonly #takeTime: MemoryFileSystemOptions['takeTime'];
   readonly #names: DirectoryTree<MemoryFile>;
   readonly #faults = new Map<Fault, number>();
   /** Locks held by the simulated process. A crash releases them. */
@@ -244,7 +244,7 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   async stat(path: string): Promise<FileStat> {
-    await this.#takeTime?.('list');
+    await this.#takeTime?.('list', path);
     return this.#stat(path);
   }
 
@@ -260,7 +260,7 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   async list(path: string): Promise<DirectoryEntry[]> {
-    await this.#takeTime?.('list');
+    await this.#takeTime?.('list', path);
     return this.#list(path);
   }
 
@@ -354,12 +354,12 @@ export class MemoryFileSystem implements FileSystem {
     const file: File = {
       path,
       size: async () => {
-        await this.#takeTime?.('read');
+        await this.#takeTime?.('read', path);
         check('read');
         return node.size;
       },
       read: async (buffer, bufferOffset, length, position) => {
-        await this.#takeTime?.('read');
+        await this.#takeTime?.('read', path);
         check('read');
         return node.read(buffer, bufferOffset, length, position);
       },
@@ -370,19 +370,19 @@ export class MemoryFileSystem implements FileSystem {
       isSendable: false,
       sendNow: () => 0,
       write: async (buffers, position) => {
-        await this.#takeTime?.('write');
+        await this.#takeTime?.('write', path);
         write(buffers, position);
         if (isDurable) await file.sync();
       },
       writeSync: write,
       truncate: async (size) => {
-        await this.#takeTime?.('truncate');
+        await this.#takeTime?.('truncate', path);
         check('truncate');
         node.resize(size, this.#now());
       },
       sync: () =>
         this.#flush(life === this.#life ? [node] : [], async () => {
-          await this.#takeTime?.('sync');
+          await this.#takeTime?.('sync', path);
           check('sync');
         }),
       close: async () => {
@@ -435,7 +435,7 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   async #begin(operation: FileOperation, path: string): Promise<void> {
-    await this.#takeTime?.(operation);
+    await this.#takeTime?.(operation, path);
     this.#check(operation, path);
   }
 

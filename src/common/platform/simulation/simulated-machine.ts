@@ -39,6 +39,8 @@ export class SimulatedMachine {
   readonly disk: MemoryFileSystem;
   /** A multiplier for disk latency. */
   diskSlowness = 1;
+  /** Matches the files whose flushes hang until the process stops. */
+  hangingFlushes: RegExp | undefined;
   /**
    * How far this machine's wall clock is ahead of the simulation's clock. Timers and the monotonic time are not
    * affected.
@@ -56,7 +58,8 @@ export class SimulatedMachine {
       tracksDurability,
       random,
       now: () => clock.now() + this.clockSkewMs,
-      takeTime: (operation) => {
+      takeTime: (operation, path) => {
+        if (operation === 'sync' && this.hangingFlushes?.test(path) === true) return new Promise(() => {});
         const longestMs = this.diskSlowness * (FLUSHES.has(operation) ? flushMs : ordinaryMs);
         return new Promise((resolve) => {
           if (longestMs > 0) this.#process?.after(random.float() * longestMs, resolve);
@@ -97,7 +100,7 @@ export class SimulatedMachine {
 
   #stop(): void {
     this.#process?.stop();
-    this.#process = undefined;
+    this.#process = this.hangingFlushes = undefined;
   }
 }
 

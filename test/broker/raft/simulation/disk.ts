@@ -123,6 +123,11 @@ export class SimulatedLog implements RaftLog {
     return last === undefined ? this.#content.baseOffset : last.lastOffset + 1;
   }
 
+  get recoveryPoint(): number {
+    const { entries, count, baseOffset } = this.#disk.durableLog;
+    return count === 0 ? baseOffset : entries[count - 1]!.lastOffset + 1;
+  }
+
   get sizeInBytes(): number {
     return this.#content.entries.reduce((sum, { bytes }) => sum + bytes.length, 0);
   }
