@@ -91,7 +91,23 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
   const where = affected.length === 0 ? '' : ` of ${count(affected.length, 'partition')}: ${names}`;
   const advice = kindsOf(files).map(({ name, example }) => ADVICE[name]!(example));
   const text = `broker ${nodeId} may have lost acknowledged records${where}`;
-  return [{ status: 'problem', text, advice: advice.join(' '), topics }];
+  return [{ status: 'problem', text, advice: [...advice, ...undecidedAdvice(affected)].join(' '), topics }];
+}
+
+/** Warns that accepting a loss would decide transactions whose markers may have been in the hole. */
+function undecidedAdvice(logs: readonly Log[]): string[] {
+  const risks = logs.flatMap(({ holes, logStartOffset, topicPartition }) => {
+    const hole = holes
+      .from(logStartOffset)
+      .findLast(({ from, undecidedFrom }) => Math.max(undecidedFrom, logStartOffset) < from);
+    return hole === undefined ? [] : [`${partitionName(topicPartition)} below offset ${hole.from}`];
+  });
+  if (risks.length === 0) return [];
+  const where = risks.slice(0, MAX_NAMED).join(', ') + (risks.length > MAX_NAMED ? ', …' : '');
+  return [
+    'Transactions were open at the lost offsets, so accepting the loss can make aborted records visible. To prevent that, ' +
+      `first delete the records of ${where}.`,
+  ];
 }
 
 /** The kinds in `ADVICE` that occur among the files, each with one of its files. */

@@ -255,13 +255,16 @@ class LogLoader {
     if (await this.#disproves(facts)) return this.#manifest?.discard(this.#names);
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
-    for (const [baseOffset, flushedBytes] of facts.segments.toReversed()) {
+    for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
       const next = this.#segments.higher(baseOffset)?.[1];
       if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
       if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
         this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
       }
+      // After a crash, the indexes of an unflushed segment are rebuilt anyway.
+      const isIndexed = flushedBytes > 0 || this.#options.wasCleanlyClosed === true;
+      if (segment !== undefined && isIndexed) this.#checkTransactionIndex(segment, transactionChecksum);
       const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
       if (isHead && this.#options.config.tiering !== null) await this.#recordLostHead(baseOffset);
       else if (segment === undefined && next === undefined) this.#lacksLastSegment = true;
@@ -273,6 +276,14 @@ class LogLoader {
         this.#indexed.delete(baseOffset);
       }
     }
+  }
+
+  /** Has the indexes rebuilt if the `.txnindex` is not the listed one, since it would expose aborted records. */
+  #checkTransactionIndex(segment: Segment, listed: number | undefined): void {
+    if (listed === undefined || listed === segment.transactionChecksum || !this.#indexed.delete(segment.baseOffset))
+      return;
+    const path = segment.path('.txnindex');
+    this.#logger.warn({ path }, 'a transaction index is missing or has changed; rebuilding the indexes from the log');
   }
 
   /**
@@ -379,7 +390,7 @@ class LogLoader {
       const bytes = path === undefined ? null : this.#storage.fs.startup.readFile(path);
       if (bytes === null) continue;
       const index = new TransactionIndex(bytes);
-      this.#segments.get(baseOffset)!.countStored(index);
+      this.#segments.get(baseOffset)!.noteStored(index);
       if (index.isSane(baseOffset)) continue;
       this.#logger.warn({ path }, 'a transaction index is unreadable; rebuilding the indexes from the log');
       this.#indexed.delete(baseOffset);
@@ -585,6 +596,7 @@ class LogLoader {
     const recovery = new SegmentRecovery(segment, {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
+      logStartOffset: this.#logStartOffset,
       limit,
       gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       flushedOffset: this.#recoveryPoint,

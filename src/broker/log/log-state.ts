@@ -213,7 +213,8 @@ export class LogState {
     const segments = all.flatMap((segment, at): LogFacts['segments'] => {
       if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
       const isFlushed = (all[at + 1]?.baseOffset ?? sealedAt) <= this.#recoveryPoint;
-      return [[segment.baseOffset, isFlushed ? segment.sizeInBytes : 0]];
+      const listed = [segment.baseOffset, isFlushed ? segment.sizeInBytes : 0] as const;
+      return [segment.transactionChecksum === undefined ? listed : [...listed, segment.transactionChecksum]];
     });
     const first = this.#config.tiering === null ? undefined : all.find((segment) => !this.#unlisted.has(segment));
     return {
@@ -229,12 +230,16 @@ export class LogState {
     return this.#manifest?.isMissing === true && this.#unsavedFacts !== undefined;
   }
 
-  /** Undefined if the manifest is up to date. A log with a single segment from offset 0 and no gaps needs none. */
+  /**
+   * Undefined if the manifest is up to date. A log with a single segment from offset 0 needs none, unless it has gaps or
+   * a transaction index.
+   */
   get #unsavedFacts(): LogFacts | undefined {
     if (this.#manifest === undefined) return undefined;
     const isPlain =
       this.#segments.size === 1 && this.localStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
-    if (isPlain && this.#manifest.facts === undefined) return undefined;
+    if (isPlain && this.#active.transactionChecksum === undefined && this.#manifest.facts === undefined)
+      return undefined;
     const facts = this.#facts();
     return this.#manifest.has(facts) ? undefined : facts;
   }

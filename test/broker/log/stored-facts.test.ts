@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { dataSafetyFindings } from '../../../src/broker/health/data-safety.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
 import { appendCopied } from '../../../src/broker/log/directories/log-copy.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
@@ -12,7 +13,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { compact } from './compaction/fixture.ts';
-import { append, batch, NOW, readAll, TOPIC_ID, values } from './fixture.ts';
+import { append, batch, marker, NOW, produced, readAll, TOPIC_ID, values } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const SIZE = batch(['v0']).length;
@@ -99,6 +100,16 @@ describe('a lost segment', () => {
     expect((await open()).get(ORDERS)!.damagedFrom).toBe(5);
   });
 
+  it('costs no later segment if it was cut inside a batch, and only the manifest shows that it was flushed', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint']) await fs.remove(`/a/${name}`);
+    await fs.writeFile(segment(2), (await fs.readFile(segment(2))).subarray(0, SIZE + 30));
+    fs.remount();
+    const log = (await open()).get(ORDERS)!;
+    expect([log.damagedFrom, await offsetsOf(log)]).toEqual([3, [0, 1, 2, 4, 5]]);
+  });
+
   it('is not damage if Apache Kafka has used the directory, since its retention may have deleted it', async () => {
     const { fs, logs, open } = await threeSegments();
     await logs.close();
@@ -119,6 +130,81 @@ describe('a lost segment', () => {
     free();
     const recovered = (await open()).get(ORDERS)!;
     expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([2, undefined]);
+  });
+});
+
+describe('an aborted transaction', () => {
+  const COMMITTED = { ...CONSUMER, isolation: 'lastStable' } as const;
+  const index = (offset: number): string => segment(offset).replace('.log', '.txnindex');
+
+  /** Closes a log with a record at offset 0, its abort marker at 1, and a plain record at 2. */
+  async function aborted(segmentBytes: number) {
+    const fs = new MemoryFileSystem({ tracksDurability: true });
+    const clock = new SimulatedClock(NOW);
+    const configFor = () => ({ ...defaultLogConfig, segmentBytes });
+    const open = () => LogManager.open({ dirs: ['/a'], fs, clock, logger: silentLogger, configFor });
+    const logs = await open();
+    const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
+    await append(log, produced(7, 0, ['a'], { isTransactional: true }));
+    await append(log, marker('abort', 7), 'coordinator');
+    await append(log, batch(['b']));
+    await logs.close();
+    return { fs, open };
+  }
+
+  async function abortsIn(logs: LogManager) {
+    logs.get(ORDERS)!.updateHighWatermark(3);
+    return (await logs.get(ORDERS)!.read(0, COMMITTED)).abortedTransactions;
+  }
+
+  it.each([
+    ['its only segment', 1000, 0],
+    ['a sealed segment', 100, 1],
+  ])('stays aborted if the transaction index of %s is lost or changed', async (_, segmentBytes, offset) => {
+    for (const isLost of [true, false]) {
+      const { fs, open } = await aborted(segmentBytes);
+      await (isLost
+        ? fs.remove(index(offset))
+        : fs.writeFile(index(offset), (await fs.readFile(index(offset))).fill(6, 9, 10)));
+      expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+    }
+  });
+
+  it('is not served if its transaction index is lost while the broker runs, until a restart rebuilds it', async () => {
+    const { fs, open } = await aborted(100);
+    const logs = await open();
+    await fs.remove(index(1));
+    await expect(abortsIn(logs)).rejects.toThrow('restart the broker to rebuild it');
+    await logs.close();
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
+  it('does not hang if its marker is damaged after its records were deleted', async () => {
+    const { fs, open } = await aborted(1000);
+    const logs = await open();
+    logs.get(ORDERS)!.updateHighWatermark(3);
+    logs.get(ORDERS)!.incrementLogStartOffset(2);
+    await logs.close();
+    const bytes = await fs.readFile(segment(0));
+    bytes[bytes.length - batch(['b']).length - 2]! ^= 0x40;
+    await fs.writeFile(segment(0), bytes);
+    await fs.remove(segment(0).replace('.log', '.index'));
+    const log = (await open()).get(ORDERS)!;
+    log.updateHighWatermark(3);
+    expect([log.damagedFrom, log.lastStableOffset]).toEqual([undefined, 3]);
+  });
+
+  it('whose marker is lost is not served, and the finding warns against accepting the loss', async () => {
+    const { fs, open } = await aborted(100);
+    await fs.remove(segment(1));
+    const logs = await open();
+    await expect(abortsIn(logs)).rejects.toThrow('have transactions whose outcome was lost');
+    const advice = () => dataSafetyFindings(1, { logs, expiryClock: { jump: undefined, deliveryLagMs: 0 } })[0]!.advice;
+    expect(advice()).toContain(
+      'can make aborted records visible. To prevent that, first delete the records of orders-0 below offset 1.',
+    );
+    logs.get(ORDERS)!.incrementLogStartOffset(1);
+    expect(advice()).not.toContain('aborted');
   });
 });
 

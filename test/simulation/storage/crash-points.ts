@@ -25,7 +25,16 @@ import { SimulatedStore } from '../../support/simulated-store.ts';
 import { brokerConfig } from '../one-broker.ts';
 import { World } from '../world.ts';
 import { Checker, type Excuses } from './check.ts';
-import { copyLog, DAMAGES, damageFile, derivedFiles, segmentFiles, tearFile } from './damage.ts';
+import {
+  copyLog,
+  DAMAGES,
+  damageFile,
+  derivedFiles,
+  offline,
+  segmentFiles,
+  spoilTransactionIndex,
+  tearFile,
+} from './damage.ts';
 import { OTHER_BROKERS, ownFiles, returnFrom } from './hand-over.ts';
 import { copyLedger, existingPartitions, type Ledger, markFlushed, newLedger } from './ledger.ts';
 import { type Features, featuresOf, settingsFor, Workload } from './workload.ts';
@@ -385,7 +394,8 @@ async function failLogs(seed: number, state: State, findings: Findings, stride: 
 
 /**
  * Loses, shortens and corrupts each segment: after a kill, after a kill and a reboot, after a graceful shutdown, and
- * while the other disk has a copy of the log. Tearing any other file must have no effect.
+ * while the other disk has a copy of the log. Tearing any other file must have no effect, and neither must losing or
+ * changing a transaction index.
  */
 export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<FaultCounts> {
   const bench = new Bench(seed);
@@ -436,13 +446,17 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
   for (const path of derivedFiles(shutdown.disk)) {
     // There are few such files, so a sample needs more of them.
     if ((++count + seed) % Math.ceil(stride / 4) !== 0) continue;
-    checked++;
-    await findings.note(`tear ${path}`, async () => {
-      const torn = new Bench(seed + count, shutdown);
-      await tearFile(torn.machine.disk, path);
-      await torn.boot();
-      await torn.check();
-    });
+    for (const damage of path.endsWith('.txnindex') ? ['tear', 'lose', 'change'] : ['tear']) {
+      checked++;
+      await findings.note(`${damage} ${path}`, async () => {
+        const damaged = new Bench(seed + count, shutdown);
+        const { disk } = damaged.machine;
+        if (damage === 'tear') await tearFile(disk, path);
+        else await offline(disk, path, (copy) => spoilTransactionIndex(copy, path, damage === 'lose'));
+        await damaged.boot();
+        await damaged.check();
+      });
+    }
   }
   findings.throwIfAny();
   return { faults: { 'damaged files': checked } };

@@ -64,6 +64,14 @@ export function tearFile(disk: MemoryFileSystem, path: string): Promise<void> {
   });
 }
 
+/** Removes a transaction index, or changes the producer ID of its first entry. Its format shows neither. */
+export async function spoilTransactionIndex(disk: MemoryFileSystem, path: string, isLost: boolean): Promise<void> {
+  const bytes = await disk.readFile(path);
+  if (bytes.length === 0) return;
+  bytes[9]! ^= 1;
+  await (isLost ? disk.remove(path) : disk.writeFile(path, bytes, { sync: true }));
+}
+
 export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage): Promise<void> {
   return offline(disk, path, async (copy) => {
     const bytes = await copy.readFile(path);

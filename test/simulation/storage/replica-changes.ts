@@ -3,7 +3,7 @@ import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { World } from '../world.ts';
-import { batchEnds, offline } from './damage.ts';
+import { batchEnds, offline, spoilTransactionIndex } from './damage.ts';
 import type { DamagedRange, ReplicaModel } from './replica-model.ts';
 import { LOG_DIRS } from './workload.ts';
 
@@ -37,6 +37,7 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
     if (world.chance(0.15)) await flipRedundant(stopped);
     const hasManifest = !world.chance(lostManifests);
     if (!hasManifest) await loseManifest(stopped);
+    else if (replica.isGraceful && world.chance(0.5)) await spoilAborts(stopped);
     if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
     else if (world.chance(0.3)) await leaveCopy(stopped);
     await copy.syncDirectory(directory);
@@ -63,6 +64,14 @@ async function tearDerived(replica: StoppedReplica): Promise<void> {
     world.tell(`tear ${path}`);
     await disk.writeFile(path, (await disk.readFile(path)).subarray(0, length), { sync: true });
   }
+}
+
+async function spoilAborts(replica: StoppedReplica): Promise<void> {
+  const { world, disk, directory } = replica;
+  const name = world.pick(namesIn(replica, /\.txnindex$/));
+  if (name === undefined) return;
+  world.tell(`spoil ${directory}/${name}`);
+  await spoilTransactionIndex(disk, `${directory}/${name}`, world.chance(0.5));
 }
 
 /** Changes a byte of the topic ID, which the metadata also has, or of the journal, which the page cache makes needless. */

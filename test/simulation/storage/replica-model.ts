@@ -198,7 +198,7 @@ export class ReplicaModel {
       if (kind !== 'transactional') continue;
       const isOpen = openFrom >= 0 && openFrom <= baseOffset;
       const isAborted = aborted.some(
-        ({ firstOffset, lastOffset }) => firstOffset <= baseOffset && baseOffset < lastOffset,
+        (each) => each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset < each.lastOffset,
       );
       const outcome = isOpen ? 'open' : isAborted ? 'abort' : 'commit';
       const expected = this.#outcomeOf(batch);

@@ -167,7 +167,9 @@ class Replica extends World {
     const copies = paths.filter(
       (path) => /(-0|-stray|-future)$/.test(path) && idIn(path).includes(this.#model.topicId),
     );
-    return copies.length === 1;
+    // Another copy cannot stand in for a current log whose topic ID has changed.
+    const current = `${this.#assigned}/replica-0`;
+    return copies.length === 1 && (copies[0] === current || !paths.includes(current));
   }
 
   #open(isKnown: boolean): Promise<LogManager> {
@@ -242,6 +244,7 @@ class Replica extends World {
       [2, 'move', () => this.#moves.begin(PLACE, this.pick(LOG_DIRS)!)],
       [2, 'change the cleanup policy', async () => this.#changePolicy()],
       [1, 're-create', () => this.#recreate()],
+      [2, 'expire', () => this.#expire()],
       [1, 'idle', () => this.#sleep(this.between([0, 150]))],
     ] as const;
     const [, name, run] = this.pick(
@@ -336,10 +339,9 @@ class Replica extends World {
   }
 
   /** Applies retention or compaction to the batches below some high watermark. */
-  async #cleanUp(): Promise<void> {
+  async #cleanUp(highWatermark = this.#someBoundary()): Promise<void> {
     const model = this.#model;
     const log = this.#log;
-    const highWatermark = this.#someBoundary();
     log.updateHighWatermark(highWatermark);
     if (model.isCompacted) return void (await this.#logs.compact());
     const bound = this.#config.tiering === null ? 'mostStart' : 'mostLocalStart';
@@ -348,6 +350,17 @@ class Replica extends World {
     log.tiered.remote = { copiedUntil: (from: number) => Math.max(from, highWatermark) } as RemotePart;
     await this.#logs.cleanup();
     if (this.#fault === undefined) model[bound] = Math.max(before, log.localStartOffset);
+  }
+
+  /** Lets retention delete the newest segments too, whose flush may still be running. */
+  async #expire(): Promise<void> {
+    if (this.#model.isCompacted || this.#config.tiering !== null) return;
+    const log = this.#log;
+    log.updateConfig({ ...this.#currentConfig, retentionBytes: this.pick([0, 300])! });
+    await this.#append();
+    await this.#cleanUp(this.#model.end);
+    log.updateConfig(this.#currentConfig);
+    await this.#logs.checkpointOffsets();
   }
 
   /** Deleting sealed segments must work without free space. */

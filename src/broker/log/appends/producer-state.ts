@@ -89,6 +89,12 @@ export class ProducerState {
     }
   }
 
+  /** Only safe if all of their records have been deleted. A producer's next batch opens its transaction again. */
+  forgetOpenTransactions(): void {
+    for (const entry of this.#producers.values()) entry.currentTransactionFirstOffset = NO_OFFSET;
+    this.#ongoing.clear();
+  }
+
   inheritVerifications(other: ProducerState): void {
     this.#checks.verifications = other.#checks.verifications;
   }

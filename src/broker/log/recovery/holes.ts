@@ -80,13 +80,16 @@ export class Holes {
     return this.remove(this.from(offset));
   }
 
-  /** Forgets the holes that are entirely below the log start offset. Without their segments, their end is unknown. */
+  /**
+   * Forgets the holes that are entirely below the log start offset. Their files hold only invalid bytes of records that
+   * retention or DeleteRecords has deleted, so they need no other copy.
+   */
   startAt(offset: number): Promise<void> {
     const kept = this.from(offset);
     return this.remove(this.#all.filter((hole) => !kept.includes(hole)));
   }
 
-  /** Deletes the files of holes whose records have another copy. */
+  /** Deletes the files of holes whose records have another copy, or are no longer wanted. */
   async remove(removed: readonly Hole[]): Promise<void> {
     if (removed.length === 0) return;
     const { fs, directory } = this.#storage;

@@ -14,8 +14,11 @@ export interface LogFacts {
   readonly localStartOffset?: number;
   /** Whether compaction may have left gaps between offsets, on this replica or on one that it copied. */
   readonly mayHaveGaps: boolean;
-  /** The segments that have records. `flushedBytes` is 0 until a segment is sealed and flushed. */
-  readonly segments: readonly (readonly [baseOffset: number, flushedBytes: number])[];
+  /**
+   * The segments that have records. `flushedBytes` is 0 until a segment is sealed and flushed. The checksum of the
+   * `.txnindex` is added once that file has been written with entries.
+   */
+  readonly segments: readonly (readonly [baseOffset: number, flushedBytes: number, transactionChecksum?: number])[];
 }
 
 type Replace = (path: string, text: string) => Promise<void>;

@@ -22,6 +22,7 @@ export interface SegmentRecoveryOptions {
   readonly indexIntervalBytes: number;
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs;
+  readonly logStartOffset: number;
   /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
   /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
@@ -142,6 +143,9 @@ export class SegmentRecovery {
     const fault = batchFault(batch, this.#end.offset, this.#segment.baseOffset) ?? this.#offsetFault(batch, next);
     if (fault !== undefined) throw new KafkaError('CORRUPT_MESSAGE', `the batch at byte ${position} has ${fault}`);
     const aborted = producers.apply(batch);
+    // A hole below the log start offset is not reported, so the markers that it may have held must not be waited for.
+    const isDeletedHole = batch.count === 0 && batch.producerId < 0 && lastOffset < this.#options.logStartOffset;
+    if (isDeletedHole) producers.forgetOpenTransactions();
     if (aborted !== undefined) this.#transactions.append(aborted);
     epochs.observe(leaderEpoch, baseOffset);
     this.#firstTimestamp ??= maxTimestamp;

@@ -91,6 +91,11 @@ export class SegmentFiles {
     });
   }
 
+  /** Whether the segment has been removed from its log, so that its files may disappear at any time. */
+  get isRemoved(): boolean {
+    return this.#suffix === '.deleted';
+  }
+
   /** Whether the files were removed, or overwritten by the files of this segment's compacted replacement. */
   get #isGone(): boolean {
     return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;

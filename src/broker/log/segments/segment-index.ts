@@ -7,6 +7,7 @@
  * `.index` is missing, as after an interrupted write, the indexes are rebuilt from the log.
  */
 
+import { KafkaError } from '../../../../protocol/errors.ts';
 import type { SealedFile } from '../../../common/platform/files/file-system.ts';
 import type { LocatedBatch } from './batch-walk.ts';
 import type { SegmentIndexes } from './index-cache.ts';
@@ -34,6 +35,7 @@ export class SegmentIndex {
   #writes = 0;
   #transactions: TransactionIndex | undefined;
   #storedAbortedCount = 0;
+  #storedChecksum: number | undefined;
   #hasTransactionFile: boolean;
   #isWritten: boolean;
 
@@ -67,9 +69,15 @@ export class SegmentIndex {
     return this.#active?.transactions.count ?? this.#transactions?.count ?? this.#storedAbortedCount;
   }
 
-  /** Remembers the size of the `.txnindex` that was found at startup, so that `abortedCount` need not load it. */
-  countStored({ count }: TransactionIndex): void {
+  /** The checksum of the `.txnindex` file; undefined if it has no entries, or may be out of date. */
+  get transactionChecksum(): number | undefined {
+    return this.isActive || this.#unwritten !== undefined ? undefined : this.#storedChecksum;
+  }
+
+  /** Remembers the size and checksum of the `.txnindex` that was found at startup, without keeping it in memory. */
+  noteStored({ count, checksum }: TransactionIndex): void {
     this.#storedAbortedCount = count;
+    this.#storedChecksum = checksum;
   }
 
   /** The active segment's indexes, for reading. */
@@ -133,6 +141,7 @@ export class SegmentIndex {
       await fs.writeFile(index, offsets.bytes, { sync });
     });
     this.#isWritten = sync;
+    this.#storedChecksum = transactions.checksum;
     this.#unwritten = undefined;
   }
 
@@ -196,8 +205,13 @@ export class SegmentIndex {
     if (this.#transactions === undefined) {
       const isThere = this.#hasTransactionFile && this.#log.sizeInBytes > 0;
       const read = (): Promise<Buffer> => this.#files.storage.fs.readFile(this.#files.path('.txnindex'));
-      const bytes = isThere ? await this.#files.ifExists(read) : undefined;
-      this.#transactions ??= new TransactionIndex(bytes);
+      const expected = this.#storedChecksum;
+      const index = new TransactionIndex(isThere ? await this.#files.ifExists(read) : undefined);
+      if (isThere && index.checksum !== expected && this.#transactions === undefined && !this.#files.isRemoved) {
+        const path = this.#files.path('.txnindex');
+        throw new KafkaError('CORRUPT_MESSAGE', `${path} is missing or has changed; restart the broker to rebuild it`);
+      }
+      this.#transactions ??= index;
     }
     return this.#transactions;
   }

@@ -111,9 +111,14 @@ export class Segment {
     return this.#index.abortedCount;
   }
 
-  /** See `SegmentIndex.countStored`. */
-  countStored(transactions: TransactionIndex): void {
-    this.#index.countStored(transactions);
+  /** See `SegmentIndex.transactionChecksum`. */
+  get transactionChecksum(): number | undefined {
+    return this.#index.transactionChecksum;
+  }
+
+  /** See `SegmentIndex.noteStored`. */
+  noteStored(transactions: TransactionIndex): void {
+    this.#index.noteStored(transactions);
   }
 
   path(suffix: SegmentSuffix): string {

@@ -3,6 +3,7 @@
  * bytes: version 0 (int16), then producer ID, first offset, last offset (the marker's) and last stable offset (int64
  * each).
  */
+import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import { ensureCapacity } from './offset-index.ts';
 
@@ -53,6 +54,11 @@ export class TransactionIndex {
   /** The file contents. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
+  }
+
+  /** The CRC-32C of the entries, which Kafka's format lacks; undefined if there are none. */
+  get checksum(): number | undefined {
+    return this.#count === 0 ? undefined : crc32c(this.bytes);
   }
 
   append({ producerId, firstOffset, lastOffset, lastStableOffset }: AbortedTransaction): void {
