@@ -210,9 +210,11 @@ export function damage(failure: unknown): DamagedObject {
 
 export class Archive {
   readonly store: Store;
+  readonly #maxMetadataBytes: number;
 
-  constructor(store: Store) {
+  constructor(store: Store, maxMetadataBytes = MAX_METADATA_BYTES) {
     this.store = store;
+    this.#maxMetadataBytes = maxMetadataBytes;
   }
 
   async contents(): Promise<Contents> {
@@ -231,7 +233,7 @@ export class Archive {
   }
 
   writeIndex(index: Index): Promise<void> {
-    return this.#write(INDEX_KEY, index);
+    return this.#write(INDEX_KEY, index, INDEX_SHAPE);
   }
 
   async readBackup(id: string): Promise<Backup> {
@@ -242,7 +244,7 @@ export class Archive {
   }
 
   writeBackup(backup: Backup): Promise<void> {
-    return this.#write(`${BACKUPS}${backup.id}.json.gz`, backup);
+    return this.#write(`${BACKUPS}${backup.id}.json.gz`, backup, BACKUP_SHAPE);
   }
 
   deleteBackup(id: string): Promise<void> {
@@ -259,7 +261,7 @@ export class Archive {
   }
 
   writeCheckpoint(checkpoint: Checkpoint): Promise<void> {
-    return this.#write(CHECKPOINT_KEY, checkpoint);
+    return this.#write(CHECKPOINT_KEY, checkpoint, CHECKPOINT_SHAPE);
   }
 
   deleteCheckpoint(): Promise<void> {
@@ -268,7 +270,7 @@ export class Archive {
 
   /** Records that these segments are about to be deleted, so that no new backup refers to them (ADR 0104). */
   beginPruning(keys: readonly string[]): Promise<void> {
-    return this.#write(PRUNING_KEY, { keys });
+    return this.#write(PRUNING_KEY, { keys }, PRUNING_SHAPE);
   }
 
   endPruning(): Promise<void> {
@@ -329,16 +331,25 @@ export class Archive {
     return bytes;
   }
 
-  #write(key: string, content: object): Promise<void> {
-    const source = bytesSource(gzipSync(JSON.stringify({ version: VERSION, ...content })));
-    return this.store.put(key, source, { isShared: !key.startsWith(BACKUPS) });
+  /** Rejects rather than write an object that `#read` would refuse. */
+  async #write(key: string, content: object, shape: Shape): Promise<void> {
+    const json = Buffer.from(JSON.stringify({ version: VERSION, ...content }));
+    if (json.length > this.#maxMetadataBytes) {
+      throw new BackupError(
+        `${key} would be too large to read: ${json.length} bytes, of at most ${this.#maxMetadataBytes}. ` +
+          'Back up with --full, which merges the segments of earlier backups, or select fewer topics',
+      );
+    }
+    const invalid = shape(parseUntrustedJson(json.toString()), '')?.slice(1);
+    if (invalid !== undefined) throw new BackupError(`${key} would be unreadable, because ${invalid} is invalid`);
+    await this.store.put(key, bytesSource(gzipSync(json)), { isShared: !key.startsWith(BACKUPS) });
   }
 
   async #read<T>(key: string, shape: Shape): Promise<T> {
     const bytes = await readObject(this.store, key);
     let content: T & { version: unknown };
     try {
-      content = Object(parseUntrustedJson(gunzipSync(bytes, { maxOutputLength: MAX_METADATA_BYTES }).toString()));
+      content = Object(parseUntrustedJson(gunzipSync(bytes, { maxOutputLength: this.#maxMetadataBytes }).toString()));
     } catch (cause) {
       throw new DamagedObject(this.store, key, 'is corrupt: it cannot be decompressed', { cause });
     }

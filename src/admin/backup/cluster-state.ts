@@ -5,6 +5,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
@@ -13,6 +14,9 @@ import { describeUsers } from '../users.ts';
 import type { ClusterState } from './archive.ts';
 
 export type Warn = (warning: string) => void;
+
+/** Half of what a backup's metadata may take. */
+const MAX_GROUPS_BYTES = 128 * 1024 ** 2;
 
 export async function readClusterState(
   cluster: Cluster,
@@ -30,12 +34,34 @@ export async function readClusterState(
     if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
   }
   return {
-    offsets: await readGroupOffsets(cluster, topics),
-    groupConfigs,
+    ...groupsThatFit({ offsets: await readGroupOffsets(cluster, topics), groupConfigs }, MAX_GROUPS_BYTES, warn),
     acls: (await optional('ACLs', () => readAcls(cluster, { isPermissionRequired: true }))) ?? [],
     quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
     users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],
   };
+}
+
+type Groups = Pick<ClusterState, 'offsets' | 'groupConfigs'>;
+
+/** Leaves out the largest groups beyond `maxBytes` of JSON, because any consumer could otherwise make backups fail. */
+export function groupsThatFit({ offsets, groupConfigs }: Groups, maxBytes: number, warn: Warn): Groups {
+  const sizes = new Map<string, number>();
+  for (const each of [...offsets, ...groupConfigs])
+    sizes.set(each.group, (sizes.get(each.group) ?? 0) + Buffer.byteLength(JSON.stringify(each)));
+  const leftOut = new Set<string>();
+  let totalBytes = 0;
+  for (const [group, bytes] of [...sizes].sort(([, a], [, b]) => a - b)) {
+    totalBytes += bytes;
+    if (totalBytes > maxBytes) leftOut.add(group);
+  }
+  if (leftOut.size > 0) {
+    const names = someOf([...leftOut].reverse().map((group) => group.slice(0, 100)));
+    warn(
+      `the offsets and configs of the largest groups are not backed up, because all take over ${maxBytes} bytes: ${names}`,
+    );
+  }
+  const fits = ({ group }: { group: string }): boolean => !leftOut.has(group);
+  return { offsets: offsets.filter(fits), groupConfigs: groupConfigs.filter(fits) };
 }
 
 /**
@@ -91,7 +117,8 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
 /**
  * Returns the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
  * ACLs for that name. All other ACLs are restored only when the whole backup is restored. A DENY rule that
- * covered a topic is copied as a literal rule if it would not otherwise cover the restored topic.
+ * covered a topic is copied as a literal rule if it would not otherwise cover the restored topic. So are the ALLOW
+ * rules if no rule at all would cover it, because `allow.everyone.if.no.acl.found` would then open it to everyone.
  * @param names the new name of each restored topic
  * @param surviving the topics that still exist. Their current ACLs are used, so that revoked access stays revoked.
  */
@@ -110,10 +137,12 @@ export function aclsToRestore(
     if (name === undefined) return isWhole ? [acl] : [];
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
   });
-  const [before, now, after] = [denyRules(archived), denyRules(existing), denyRules([...existing, ...acls])];
+  const [before, now, after] = [topicRules(archived), topicRules(existing), topicRules([...existing, ...acls])];
   for (const [from, to] of names) {
     const inEffect = new Set(after.flatMap((acl) => narrow(acl, new Set([to]))).map(aclKey));
-    const rules = (surviving.has(from) ? now : before).filter((acl) => isPattern(acl) || from !== to);
+    const rules = (surviving.has(from) ? now : before).filter(
+      (acl) => (isPattern(acl) || from !== to) && (acl.permissionType === AclPermission.DENY || inEffect.size === 0),
+    );
     const copies = rules.flatMap((acl) => narrow(acl, new Set([from]))).map((acl) => ({ ...acl, resourceName: to }));
     acls.push(...copies.filter((acl) => !inEffect.has(aclKey(acl))));
   }
@@ -132,6 +161,6 @@ export function confinedAcls(acls: readonly Acl[], topics: ReadonlySet<string>, 
   return [...new Map(confined.map((acl) => [aclKey(acl), acl])).values()];
 }
 
-function denyRules(acls: readonly Acl[]): Acl[] {
-  return acls.filter((acl) => acl.resourceType === ResourceType.TOPIC && acl.permissionType === AclPermission.DENY);
+function topicRules(acls: readonly Acl[]): Acl[] {
+  return acls.filter((acl) => acl.resourceType === ResourceType.TOPIC);
 }

@@ -213,12 +213,12 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
  */
 function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOffset[], targets: readonly Target[]) {
   const kept = new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
-  for (const { group, reason } of skipped) {
+  for (const { group, reason, isRefused } of skipped) {
     const topic = offsets.find((each) => each.group === group && kept.has(each.topic))?.topic;
     if (topic === undefined) continue;
     throw new BackupError(
       `the offsets of group ${group} in ${topic} cannot be restored, because ${reason}, so it would repeat or skip records. ` +
-        'Stop its consumers and run the restore again, or add --skip-active-groups',
+        `${isRefused ? "Raise this cluster's limit" : 'Stop its consumers'} and run the restore again, or add --skip-active-groups`,
     );
   }
 }

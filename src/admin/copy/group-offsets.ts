@@ -23,6 +23,8 @@ export interface GroupOffset extends TopicPartition {
 export interface SkippedGroup {
   readonly group: string;
   readonly reason: string;
+  /** Whether a limit of the cluster refuses the offsets. Otherwise, the group is in use. */
+  readonly isRefused?: boolean;
 }
 
 const PARALLEL_GROUPS = 8;
@@ -38,6 +40,18 @@ const IN_USE: ReadonlySet<string> = new Set([
   'NON_EMPTY_GROUP',
   'GROUP_ID_NOT_FOUND',
 ]);
+
+/** The errors with which a cluster refuses one group's offsets, however often they are sent. */
+const REFUSED: ReadonlySet<string> = new Set([
+  'OFFSET_METADATA_TOO_LARGE',
+  'INVALID_COMMIT_OFFSET_SIZE',
+  'INVALID_GROUP_ID',
+  'INVALID_REQUEST',
+  'POLICY_VIOLATION',
+]);
+/** A commit is stored as one batch, in which each offset repeats its group and topic. */
+const COMMIT_BYTES = 256 * 1024;
+const OFFSET_OVERHEAD_BYTES = 100;
 
 /**
  * Returns the committed offsets for these topics from every group that the user is authorized to describe. Offsets in
@@ -118,18 +132,29 @@ function hasMembers(state: string): boolean {
   return state !== 'Empty' && state !== 'Dead';
 }
 
-/** Sets the offsets, creating groups if necessary. Returns the groups that were left alone because they are in use. */
+/** Sets the offsets, creating groups if necessary. Returns the groups that are in use, or whose offsets were refused. */
 export async function writeGroupOffsets(cluster: Cluster, offsets: readonly GroupOffset[]): Promise<SkippedGroup[]> {
   const skipped: SkippedGroup[] = [];
   const groups = groupByTopic(offsets.map((each) => [each.group, each] as const));
   await inParallel(groups, PARALLEL_GROUPS, async ([group, ofGroup]) => {
     try {
-      await (ofGroup[0]!.isShareGroup ? alterShareOffsets : commitOffsets)(cluster, group, ofGroup);
+      await (ofGroup[0]!.isShareGroup ? alterShareOffsets : commitInParts)(cluster, group, ofGroup);
     } catch (failure) {
-      if (!(failure instanceof KafkaError && IN_USE.has(failure.error))) throw failure;
-      const isOtherType = failure.error === 'GROUP_ID_NOT_FOUND';
-      skipped.push({ group, reason: isOtherType ? OTHER_TYPE : HAS_MEMBERS });
+      const error = failure instanceof KafkaError ? failure.error : '';
+      if (REFUSED.has(error)) skipped.push({ group, reason: `they are refused with ${error}`, isRefused: true });
+      else if (!IN_USE.has(error)) throw failure;
+      else skipped.push({ group, reason: error === 'GROUP_ID_NOT_FOUND' ? OTHER_TYPE : HAS_MEMBERS });
     }
   });
   return skipped;
+}
+
+async function commitInParts(cluster: Cluster, group: string, offsets: readonly GroupOffset[]): Promise<void> {
+  let [start, bytes] = [0, 0];
+  for (const [at, { topic, metadata }] of offsets.entries()) {
+    bytes += OFFSET_OVERHEAD_BYTES + Buffer.byteLength(group + topic + metadata);
+    if (bytes < COMMIT_BYTES && at < offsets.length - 1) continue;
+    await commitOffsets(cluster, group, offsets.slice(start, at + 1));
+    [start, bytes] = [at + 1, 0];
+  }
 }

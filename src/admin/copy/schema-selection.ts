@@ -61,8 +61,11 @@ export function* selectSchemas(
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const skipped = new Set<string>();
+  // A name that the source no longer uses stays free for this cluster.
+  const inUse = new Set<string | null>();
   for (const [key, { type, subject, version, isLive, record }] of latest) {
     yield;
+    if (type === 'SCHEMA' && record.value) inUse.add(subject);
     const ownVersion = type === 'SCHEMA' ? ownVersions.get(`${version} ${subject}`) : undefined;
     const current = ownVersion ?? local.get(key)?.record;
     const skip = (names: Set<string>, name: string): void => {
@@ -97,7 +100,7 @@ export function* selectSchemas(
   ] as const;
   return {
     records: [...entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
-    subjects: [...selected].filter((subject) => !own.has(subject)),
+    subjects: [...selected].filter((subject) => inUse.has(subject) && !own.has(subject)),
     notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
   };
 }

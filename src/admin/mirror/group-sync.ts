@@ -118,19 +118,24 @@ async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Prom
   return used;
 }
 
-/** Deletes the copies of a group's offsets in a topic if the source no longer has them. */
+/** Deletes the copies of a group's offsets that the source no longer has. A share group loses whole topics only. */
 async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], localOffsets: readonly GroupOffset[]) {
   const { source, destination, ledger, topics } = sync;
-  const present = new Set(await mapInSlices(source, offsets, ledgerItem));
+  const [present, presentOffsets] = [new Set<string>(), new Set<string>()];
+  await mapInSlices(source, offsets, (each) => {
+    present.add(ledgerItem(each));
+    presentOffsets.add(offsetKey(each));
+  });
   const unlisted: (readonly [item: string, copy: GroupOffset])[] = [];
   await mapInSlices(source, localOffsets, (each) => {
     const item = ledgerItem(each);
-    if (topics.has(each.topic) && !present.has(item) && ledger.has(item)) unlisted.push([item, each]);
+    const isListed = each.isShareGroup ? present.has(item) : presentOffsets.has(offsetKey(each));
+    if (topics.has(each.topic) && !isListed && ledger.has(item)) unlisted.push([item, each]);
   });
   const used = await groupsUsedIn(destination, new Set(unlisted.map(([, { group }]) => group)));
   for (const [item, copies] of groupByTopic(unlisted)) {
     const { group: groupId, topic, isShareGroup } = copies[0]!;
-    if (used.has(groupId) || (await mayHaveOffsets(source, copies[0]!))) continue;
+    if (used.has(groupId) || (await mayHaveOffsets(source, copies))) continue;
     const check = (response: { errorCode: number }): void => throwIfFailed(response, `group ${groupId}`);
     const partitions = copies.map(({ partition: partitionIndex }) => ({ partitionIndex }));
     await (isShareGroup
@@ -141,17 +146,17 @@ async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], 
           check,
         )
       : destination.toCoordinator(groupId, OFFSET_DELETE, { groupId, topics: [{ name: topic, partitions }] }, check));
-    await ledger.remove([item]);
+    if (!present.has(item)) await ledger.remove([item]);
   }
 }
 
 /** Asks the group's coordinator, because a listing also omits groups that are hidden or whose broker is down. */
-async function mayHaveOffsets(source: Cluster, { group, topic, isShareGroup }: GroupOffset): Promise<boolean> {
+async function mayHaveOffsets(source: Cluster, copies: readonly GroupOffset[]): Promise<boolean> {
+  const { group, topic, isShareGroup } = copies[0]!;
   try {
     if (isShareGroup) return (await consumedTopics(source, group)).includes(topic);
-    return [...(await committedOffsets(source, group, null, { isStable: false })).values()].some(
-      (each) => each.topic === topic,
-    );
+    const committed = await committedOffsets(source, group, null, { isStable: false });
+    return copies.some((each) => committed.has(partitionName(each)));
   } catch (failure) {
     if (isError(failure, 'GROUP_ID_NOT_FOUND')) return false;
     if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) return true;

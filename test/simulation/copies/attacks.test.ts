@@ -12,10 +12,11 @@ import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
+import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
-import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
@@ -763,4 +764,71 @@ it('a promotion without an idle time keeps a job that fails in the source while 
   world.kill(old);
   await world.run(120_000);
   expect(await world.work(fresh)).toEqual(['a']);
+});
+
+it('a backup that could not be read is not written', async () => {
+  const { world, old } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  const backup = await world.finish(new Archive(world.bucket).readBackup((await world.backUp(old)).id!));
+  const write = (change: object) =>
+    world.finish(new Archive(world.bucket, 100_000).writeBackup({ ...backup, ...change }));
+  await expect(write({ users: ['u'.repeat(100_000)] })).rejects.toThrow(/too large to read.* --full/);
+  await expect(write({ delayedMessages: -1 })).rejects.toThrow('delayedMessages is invalid');
+  await write({});
+});
+
+it('a backup leaves out the largest groups, rather than outgrow its metadata', () => {
+  const position = { topic: 'a', partition: 0, offset: 0, isShareGroup: false };
+  const offsets = [
+    // JSON takes six bytes for each of these characters.
+    { ...position, group: 'mallory', metadata: '\x01'.repeat(200) },
+    { ...position, group: 'billing', metadata: '' },
+  ];
+  const warn = vi.fn();
+  const groupConfigs = offsets.map(({ group }) => ({ group, configs: {} }));
+  expect(groupsThatFit({ offsets, groupConfigs }, 1000, warn)).toEqual({
+    offsets: [offsets[1]],
+    groupConfigs: [groupConfigs[1]],
+  });
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/not backed up.*: mallory$/)]]);
+});
+
+it("a restore gets past a group whose offsets exceed one batch, or this cluster's limits", async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open({ 'offset.metadata.max.bytes': '30000' }), await world.open()];
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  const position = { topic: 'a', partition: 0, offset: 0, metadata: 'm'.repeat(5000) };
+  await world.finish(commitOffsets(old.cluster, 'refused', [position]));
+  await world.backUp(old);
+  await expect(world.restore(fresh)).rejects.toThrow(/refused with OFFSET_METADATA_TOO_LARGE.* --skip-active-groups/);
+  expect((await world.restore(fresh, { skipActiveGroups: true })).notCopied).toContainEqual(
+    expect.stringContaining('group refused are not restored'),
+  );
+
+  await world.finish(ensureTopic(old.cluster, { name: 'b', numPartitions: 40 }));
+  const wide = Array.from({ length: 40 }, (_, partition) => ({
+    ...{ group: 'wide', topic: 'b', partition, offset: 0, metadata: 'm'.repeat(30_000), isShareGroup: false },
+  }));
+  expect(await world.finish(writeGroupOffsets(old.cluster, wide))).toEqual([]);
+  expect(await world.finish(readGroupOffsets(old.cluster, new Set(['b'])))).toHaveLength(40);
+});
+
+it('a restored topic is not left without ACLs if only a prefixed ALLOW protected the original', async () => {
+  const { world, old, fresh } = await start(AUTHORIZER);
+  await world.finish(ensureTopic(old.cluster, { name: 'pay.cards' }));
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW, principal: 'User:pay' };
+  const prefixed = {
+    ...rule,
+    resourceType: ResourceType.TOPIC,
+    resourceName: 'pay.',
+    patternType: PatternType.PREFIXED,
+  };
+  await world.finish(addAcls(old.cluster, [prefixed]));
+  await world.backUp(old);
+  const restored = async (site: typeof old, name: string) =>
+    (await world.restore(site, { topics: ['pay.cards'], renames: new Map([['pay.cards', name]]) })).aclRules;
+  const literal = (resourceName: string) => [{ ...prefixed, resourceName, patternType: PatternType.LITERAL }];
+  expect(await restored(old, 'old.cards')).toEqual(literal('old.cards'));
+  expect(await restored(old, 'pay.copy')).toEqual([]);
+  expect(await restored(fresh, 'pay.cards')).toEqual(literal('pay.cards'));
 });

@@ -6,6 +6,7 @@ import { deleteAcls } from '../../../src/admin/acls.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
@@ -14,6 +15,7 @@ import { Producer } from '../../../src/client/producer.ts';
 import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { AUTHORIZER, type Site, Sites } from './sites.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -146,4 +148,36 @@ it('a mirror of all topics follows deletions of the subjects that it copied, but
   await world.revive(fresh);
   await world.promote(fresh);
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([...copied, deletion('orders-value')]);
+});
+
+it("a subject that the source has deleted permanently does not become the mirror's", () => {
+  const gone = schema('gone-value', 1);
+  const history = [gone, { ...gone, value: null }, schema('orders-value', 2)];
+  const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: false };
+  expect(runToEnd(selectSchemas(history, [], scope)).subjects).toEqual(['orders-value']);
+});
+
+it('an offset that the source deletes in only one partition is deleted in the mirror too', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'wide', numPartitions: 2 }));
+  const commit = (...partitions: number[]) =>
+    world.finish(
+      commitOffsets(
+        old.cluster,
+        'billing',
+        partitions.map((partition) => ({ topic: 'wide', partition, offset: 0 })),
+      ),
+    );
+  const copied = async () =>
+    (await world.finish(readGroupOffsets(fresh.cluster, new Set(['wide'])))).map(({ partition }) => partition).sort();
+  await commit(0, 1);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  expect(await copied()).toEqual([0, 1]);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  await world.finish(deleteGroup(old.cluster, 'billing'));
+  await commit(0);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  expect(await copied()).toEqual([0]);
 });
