@@ -211,7 +211,7 @@ class SourceGenerator {
     const end = r.position + size;
     switch (tag) {
 ${cases.join('\n')}
-      default: (o.unknownTaggedFields ??= []).push({ tag, data: r.slice(size) });
+      default: (o.unknownTaggedFields ??= []).push(r.unknownTag(tag, size));
     }
     if (r.position !== end) throw new DecodeError('${path}: tagged field ' + tag + ' does not fill its ' + size + ' bytes');
   }

@@ -10,9 +10,6 @@ import type { Decoded, Encodable, Message } from './schema/table.ts';
 import { Reader } from './wire/reader.ts';
 import { Writer } from './wire/writer.ts';
 
-/** They may all be decoded in one step. This allows five for each of the 20,000 partitions of a mirror. */
-const MAX_STEPWISE_TAGGED_FIELDS = 100_000;
-
 /** Encodes a request's header and body. Throws `EncodeError` for values that the API version does not support. */
 export function encodeRequest<Req extends Message>(
   request: Req,
@@ -35,10 +32,9 @@ export function decodeResponse<Res extends Message>(response: Res, apiVersion: n
   return decodeWhole(response, apiVersion, frame.subarray(reader.position));
 }
 
-/** Like `decodeResponse`, but yields wherever the caller may pause, limits the tagged fields, and ignores trailing bytes. */
+/** Like `decodeResponse`, but yields wherever the caller may pause, and ignores trailing bytes. */
 export function decodeResponseInSteps<Res extends Message>(response: Res, apiVersion: number, frame: Buffer) {
   const reader = new Reader(frame);
-  reader.taggedFieldsLeft = MAX_STEPWISE_TAGGED_FIELDS;
   codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);
   return codec(response, apiVersion).decodeInSteps(reader);
 }

@@ -30,14 +30,14 @@ export const messageValue = schedulerSchema('ScheduledMessageValue', {
   owner: string('0', { tagged: '0+', tag: 1 }),
 });
 
-/** Tagged fields take two bytes in a record, but as much memory and time as a header once they are decoded. */
-const MAX_TAGGED_FIELDS = 8;
+/** Far below a reader's default, because one request or fetch has thousands of records. */
+const MAX_UNKNOWN_TAGS = 8;
 
 /** Returns a reader for the body of a key or value that another cluster has written, and that is thus untrusted. */
 export function foreignReader(keyOrValue: Buffer): Reader {
   const reader = new Reader(keyOrValue);
   reader.int16();
-  reader.taggedFieldsLeft = MAX_TAGGED_FIELDS;
+  reader.unknownTagsLeft = MAX_UNKNOWN_TAGS;
   return reader;
 }
 

@@ -10,6 +10,11 @@ const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
 /**
+ * The limit per reader. An unknown tagged field takes two bytes, but an object and a buffer once it is decoded, and
+ * incremental decoding cannot pause between them.
+ */
+const MAX_UNKNOWN_TAGS = 100_000;
+/**
  * The number of string bytes that count as one array element toward the element limit. Counting strings this way means
  * that a request with many megabytes of strings is decoded incrementally, like one with many elements, and does not
  * block the event loop.
@@ -34,8 +39,8 @@ export class Reader {
   readonly end: number;
   /** @internal How many more array elements and tagged fields may be read before `TooManyElements` is thrown. */
   elementsLeft = MAX_ELEMENTS;
-  /** @internal How many more tagged fields may be read. Incremental decoding cannot pause between them. */
-  taggedFieldsLeft = MAX_ELEMENTS;
+  /** @internal How many more unknown tagged fields may be read. */
+  unknownTagsLeft = MAX_UNKNOWN_TAGS;
   /** @internal Describes the first value that exceeded a limit of `request-limits.ts`. */
   violation: string | undefined;
   readonly #names: NameCache | undefined;
@@ -247,8 +252,6 @@ export class Reader {
       );
     }
     this.#count(count);
-    this.taggedFieldsLeft -= count;
-    if (this.taggedFieldsLeft < 0) throw new DecodeError(`too many tagged fields before byte ${this.position}`);
     return count;
   }
 
@@ -269,9 +272,15 @@ export class Reader {
     for (let count = this.taggedFieldCount(); count > 0; count--) {
       const tag = this.uvarint();
       fields ??= [];
-      fields.push({ tag, data: this.slice(this.uvarint()) });
+      fields.push(this.unknownTag(tag, this.uvarint()));
     }
     return fields;
+  }
+
+  /** @internal Reads the data of a tagged field that the schema does not define. */
+  unknownTag(tag: number, size: number): { tag: number; data: Buffer } {
+    if (--this.unknownTagsLeft < 0) throw new DecodeError(`too many tagged fields before byte ${this.position}`);
+    return { tag, data: this.slice(size) };
   }
 
   /** Reads the length of a byte array; −1 for null. */

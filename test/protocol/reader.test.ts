@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { decodeWhole } from '../../protocol/codec.ts';
+import { decodeWhole, encodeWhole } from '../../protocol/codec.ts';
 import { decodeRequestHeader } from '../../protocol/headers.ts';
+import { metadataRequest } from '../../protocol/schema/03-metadata.ts';
 import { heartbeatRequest } from '../../protocol/schema/12-heartbeat.ts';
 import { Reader } from '../../protocol/wire/reader.ts';
 
@@ -43,6 +44,16 @@ it('rejects a header or body with more than 10,000 tagged fields before allocati
   expect(() => decodeWhole(heartbeatRequest, 4, most.subarray(0, 100))).toThrowError(
     /before byte 11 exceed the remaining 89 bytes/,
   );
+});
+
+it('rejects a message with more than 100,000 unknown tagged fields in all its structs', () => {
+  const unknownTaggedFields = Array.from({ length: 10_000 }, (_, tag) => ({ tag, data: Buffer.alloc(0) }));
+  const decode = (count: number) => () => {
+    const topics = Array(count).fill({ name: 'a', unknownTaggedFields });
+    return decodeWhole(metadataRequest, 12, encodeWhole(metadataRequest, 12, { topics }));
+  };
+  expect(decode(10)).not.toThrow();
+  expect(decode(11)).toThrow('too many tagged fields');
 });
 
 it('preserves unknown tagged fields', () => {
