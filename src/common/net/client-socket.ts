@@ -30,7 +30,7 @@ export interface ClientSocketOptions {
   readonly maxFrameBytes: number;
   readonly memory?: ReceivingMemory | undefined;
   /**
-   * Called with each change in the size of the incomplete response. For an increase, it may return false to pause reading
+   * Called with each change in the memory of the incomplete response. For an increase, it may return false to pause reading
    * until the next event loop turn, or throw to close the connection.
    */
   readonly onBuffered?: ((bytes: number) => boolean) | undefined;
@@ -206,7 +206,7 @@ export class ClientSocket implements Receiver {
         this.#hasResponded = true;
         waiting.resolve(frame);
       }
-      this.#report(this.#splitter.bufferedBytes);
+      this.#report(this.#splitter.reservedBytes);
     } catch (cause) {
       if (this.#hasResponded) {
         this.#end(new ConnectionError(`${this.#peer} sent an invalid response`, { cause }));

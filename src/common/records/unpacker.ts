@@ -55,13 +55,18 @@ export class Unpacker {
   readonly #excerpt: Excerpt | undefined;
   readonly #slices: Slices | undefined;
   readonly #budgetBytes: number;
+  readonly #objectBytes: number;
   #spentBytes = 0;
 
-  /** Without `ports.excerpt`, as in the CLI, whole batches are decompressed on the current thread. */
-  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number) {
+  /**
+   * Without `ports.excerpt`, as in the CLI, whole batches are decompressed on the current thread.
+   * @param objectBytes what each record and header costs in addition to its size
+   */
+  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number, objectBytes = OBJECT_BYTES) {
     this.#excerpt = excerpt;
     this.#slices = scheduler?.slices().begin();
     this.#budgetBytes = budgetBytes;
+    this.#objectBytes = objectBytes;
   }
 
   /** Whether the budget is exhausted, so that remaining records must wait for the next read. */
@@ -82,7 +87,7 @@ export class Unpacker {
       return part;
     }
     this.#spentBytes += part.sizeInBytes;
-    for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * OBJECT_BYTES;
+    for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * this.#objectBytes;
     return part;
   }
 

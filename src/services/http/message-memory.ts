@@ -47,8 +47,9 @@ export function sentBytes(message: ConsumedMessage): number {
 }
 
 function controlsIn(bytes: Buffer | null): number {
+  if (bytes === null) return 0;
   let count = 0;
-  for (let at = 0; bytes !== null && at < bytes.length; at++) if (bytes[at]! < 0x20) count++;
+  for (let at = 0, { length } = bytes; at < length; at++) if (bytes[at]! < 0x20) count++;
   return count;
 }
 
