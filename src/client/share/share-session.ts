@@ -33,8 +33,8 @@ const MAX_BYTES = 1024 * 1024;
 const BUDGET_BYTES = 32 * 1024 * 1024;
 /** The limit in a broker process, which runs the sessions of many users. */
 const SHARED_BUDGET_BYTES = 4 * 1024 * 1024;
-/** This allows about 16,000 records and headers, because a broker copies those of one fetch in one step. */
-const SHARED_OBJECT_BYTES = 256;
+/** A broker copies the records and headers of one fetch in one step. */
+const SHARED_MAX_OBJECTS = 8192;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 /** The backoff for an acknowledgement that the broker has no room for. It does not hold up other acknowledgements. */
@@ -261,7 +261,7 @@ export class ShareSession {
     if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
     const { unpackingTurn, clock } = this.#cluster.ports;
     if (unpackingTurn === undefined) return this.#unpack(Number.POSITIVE_INFINITY, errors);
-    const unpack = () => this.#unpack(Number.POSITIVE_INFINITY, errors, SHARED_BUDGET_BYTES, SHARED_OBJECT_BYTES);
+    const unpack = () => this.#unpack(Number.POSITIVE_INFINITY, errors, SHARED_BUDGET_BYTES, SHARED_MAX_OBJECTS);
     const fetched = await inTurn(
       unpackingTurn,
       this.#packed.map(({ batches }) => batches),
@@ -280,10 +280,10 @@ export class ShareSession {
     maxRecords: number,
     errors: [TopicIdPartition, KafkaError][],
     budgetBytes = BUDGET_BYTES,
-    objectBytes?: number,
+    maxObjects?: number,
   ): Promise<ShareFetched> {
     const isEmpty = this.#packed.length === 0;
-    const unpacker = new Unpacker(this.#cluster.ports, budgetBytes, objectBytes);
+    const unpacker = new Unpacker(this.#cluster.ports, budgetBytes, maxObjects);
     const deliveries: Delivery[] = [];
     for (const packed of this.#packed) {
       if (unpacker.isSpent || deliveries.length >= maxRecords) break;

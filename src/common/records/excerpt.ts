@@ -27,6 +27,8 @@ export const MAX_RECORD_BYTES = 8 * 1024 ** 2;
 export interface ExcerptLimits {
   readonly fromOffset: number;
   readonly maxRecords: number;
+  /** The excerpt ends with the record that brings its records and headers to this number. Default: `MAX_OBJECTS`. */
+  readonly maxObjects?: number | undefined;
   /** The maximum total size of the records. At least one record is returned. */
   readonly maxBytes: number;
   /**
@@ -66,9 +68,10 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   let objects = 0;
   let isWhole = true;
   const isPlain = stored.compression === 'none';
+  const { maxObjects = MAX_OBJECTS } = input;
   while (cursor.next()) {
     const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
-    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= MAX_OBJECTS;
+    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
     } else if (count > 0 && (excess !== undefined || isFull)) {

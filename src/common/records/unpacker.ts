@@ -55,18 +55,18 @@ export class Unpacker {
   readonly #excerpt: Excerpt | undefined;
   readonly #slices: Slices | undefined;
   readonly #budgetBytes: number;
-  readonly #objectBytes: number;
+  readonly #maxObjects: number | undefined;
   #spentBytes = 0;
 
   /**
    * Without `ports.excerpt`, as in the CLI, whole batches are decompressed on the current thread.
-   * @param objectBytes what each record and header costs in addition to its size
+   * @param maxObjects if set, about this many records and headers use up the budget
    */
-  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number, objectBytes = OBJECT_BYTES) {
+  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number, maxObjects?: number) {
     this.#excerpt = excerpt;
     this.#slices = scheduler?.slices().begin();
     this.#budgetBytes = budgetBytes;
-    this.#objectBytes = objectBytes;
+    this.#maxObjects = maxObjects;
   }
 
   /** Whether the budget is exhausted, so that remaining records must wait for the next read. */
@@ -87,7 +87,8 @@ export class Unpacker {
       return part;
     }
     this.#spentBytes += part.sizeInBytes;
-    for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * this.#objectBytes;
+    const objectBytes = this.#maxObjects === undefined ? OBJECT_BYTES : this.#budgetBytes / this.#maxObjects;
+    for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * objectBytes;
     return part;
   }
 
@@ -97,7 +98,8 @@ export class Unpacker {
     if (isHarmless && batch.baseOffset >= wanted.fromOffset && batch.count <= wanted.maxRecords) {
       return uncompressedBatch(batch);
     }
-    return this.#excerpt(batch.bytes(), wanted).then((bytes) => new BatchView(bytes), tooLarge);
+    const limits = { ...wanted, maxObjects: this.#maxObjects };
+    return this.#excerpt(batch.bytes(), limits).then((bytes) => new BatchView(bytes), tooLarge);
   }
 
   /**

@@ -180,14 +180,13 @@ test('a worker decompresses about 4 MiB per fetch, and the other messages lose n
   expect((await http.call('POST', RECEIVE)).body.messages).toMatchObject([{ offset: 5, deliveryCount: 1 }]);
 });
 
-test('a worker decodes about 16,000 headers per fetch', async () => {
+test('a worker decodes about 8,000 headers per fetch', async () => {
   const http = await holding([]);
-  const job = { timestamp: Date.now(), key: null, value: null, headers: Array(9000).fill({ key: '', value: null }) };
+  const job = { timestamp: Date.now(), key: null, value: null, headers: Array(5000).fill({ key: '', value: null }) };
   const partitionData = [{ index: 0, records: buildBatch(Array(6).fill(job), { compression: 'gzip' }) }];
   const client = await http.connect();
   await client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name: 't', partitionData }] });
-  // An excerpt ends with the record that takes it beyond 20,000 objects.
-  expect((await http.call('POST', `${RECEIVE}&max=6`)).body.messages.length).toBe(3);
+  expect((await http.call('POST', `${RECEIVE}&max=6`)).body.messages.length).toBe(2);
 });
 
 test('a page ends where its JSON would exceed http.max.in.flight.bytes', async () => {
