@@ -63,8 +63,9 @@ export class Checker {
    * check requires the same.
    */
   async check(): Promise<void> {
-    const workload = new Workload(this.#world, this.#ledger, () => this.#client, 1);
-    await this.#checkTopics();
+    const { topics, brokers } = await this.#client.metadata(null);
+    this.#checkTopics(topics);
+    const workload = new Workload(this.#world, this.#ledger, () => this.#client, brokers.length);
     // A topic with the same name must not inherit anything from one whose deletion was interrupted.
     for (const [name, { state, topicId }] of this.#ledger.topics) {
       if (state === 'deleted' && topicId !== undefined) await workload.recreate(name);
@@ -82,8 +83,7 @@ export class Checker {
     if (this.#excuses.lostUnflushed !== true) await this.#checkTransactions(places);
   }
 
-  async #checkTopics(): Promise<void> {
-    const { topics } = await this.#client.metadata(null);
+  #checkTopics(topics: Awaited<ReturnType<Cluster['metadata']>>['topics']): void {
     for (const [name, topic] of this.#ledger.topics) {
       const found = topics.find((each) => each.name === name && each.errorCode === ErrorCode.NONE);
       if (topic.state === 'changing') topic.state = found === undefined ? 'deleted' : 'exists';
