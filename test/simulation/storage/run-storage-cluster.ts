@@ -149,7 +149,13 @@ class StorageCluster extends BrokerCluster {
       for (const path of this.#electedUncleanly.has(name) ? log.discarded.lostFiles : []) {
         const [first] = batches(disk.startup.readFile(path)!);
         const { baseOffset, partitionLeaderEpoch } = first!;
-        if (baseOffset < log.logEndOffset && log.epochForOffset(baseOffset) === partitionLeaderEpoch) continue;
+        // Use the highest epoch among the replicas. Compaction can remove the first batches of an epoch before a follower
+        // fetches them, so that the follower takes their offsets for the previous epoch.
+        const epochs = this.nodes.map((node) =>
+          node.broker.replicas.get(log.topicPartition).log.epochForOffset(baseOffset),
+        );
+        if (baseOffset < log.logEndOffset && Math.max(...epochs.map((epoch) => epoch ?? -1)) === partitionLeaderEpoch)
+          continue;
         this.tell(`the operator deletes ${path}`);
         await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
       }
