@@ -12,11 +12,14 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Acl } from '../../../protocol/acls.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { checkSourceBatch } from '../../../protocol/mirror.ts';
+import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
-import { bytesSource, type Store, StoreError } from '../../common/storage/store.ts';
+import { bytesSource, type PutOptions, type Store, StoreError } from '../../common/storage/store.ts';
 import { deletedBefore } from '../copy/account.ts';
 import type { GroupConfigs } from '../copy/group-configs.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
@@ -83,6 +86,8 @@ export interface Backup extends ClusterState {
   readonly isSelection?: boolean;
   /** The cut offsets were read between this time and the time in the ID. Earlier versions did not record it. */
   readonly cutAfterMs?: number;
+  /** One sentence for each other thing that the backup lacks, or that cannot be restored from it. */
+  readonly omissions?: readonly string[];
 }
 
 export interface Checkpoint {
@@ -129,6 +134,8 @@ export class DamagedObject extends BackupError {
 
 const VERSION = 1;
 const MAX_METADATA_BYTES = 256 * 1024 ** 2;
+/** The one limit for both writing and reading. A segment can exceed its target size by one response of 256 MiB. */
+const MAX_OBJECT_BYTES = 512 * 1024 ** 2;
 const MISSING = 'is missing';
 const INDEX_KEY = 'index.json.gz';
 const CHECKPOINT_KEY = 'checkpoint.json.gz';
@@ -183,6 +190,17 @@ export function missedOffsets(previous: Pick<Backup, 'topics'> | undefined, back
       return [{ count: startOffset - from, sentence }];
     }),
   );
+}
+
+/** Returns the reason if a restore would refuse one of a segment's batches. */
+export function refusalOf(segment: Buffer): string | undefined {
+  try {
+    for (const batch of batches(segment)) checkSourceBatch(batch);
+    return undefined;
+  } catch (failure) {
+    if (failure instanceof KafkaError) return failure.message;
+    throw failure;
+  }
 }
 
 export function totalBytes(objects: Iterable<{ readonly sizeBytes: number }>): number {
@@ -317,18 +335,29 @@ export class Archive {
       sizeBytes: bytes.length,
       sha256: hash(bytes),
     };
-    await this.store.put(segmentKey(partition, segment), bytesSource(bytes), { signal });
+    await this.#put(segmentKey(partition, segment), bytes, { signal });
     return segment;
   }
 
   /** Rejects with `DamagedObject` unless the object has exactly the bytes that were written. */
   async readSegment(key: string, { sizeBytes, sha256 }: ArchivedSegment, signal: AbortSignal): Promise<Buffer> {
-    const bytes = await readObject(this.store, key, undefined, signal);
+    const bytes = await this.#get(key, signal);
     if (bytes.length !== sizeBytes) {
       throw new DamagedObject(this.store, key, `is corrupt: it has ${bytes.length} bytes instead of ${sizeBytes}`);
     }
     if (hash(bytes) !== sha256) throw new DamagedObject(this.store, key, 'is corrupt: its SHA-256 does not match');
     return bytes;
+  }
+
+  async #put(key: string, bytes: Buffer, options: PutOptions): Promise<void> {
+    if (bytes.length > MAX_OBJECT_BYTES)
+      throw new BackupError(`${key} would be too large to read: ${bytes.length} bytes, of at most ${MAX_OBJECT_BYTES}`);
+    await this.store.put(key, bytesSource(bytes), options);
+  }
+
+  /** Cuts off an object that `#put` cannot have written, which then fails its checksum. */
+  #get(key: string, signal?: AbortSignal): Promise<Buffer> {
+    return readObject(this.store, key, { position: 0, length: MAX_OBJECT_BYTES }, signal);
   }
 
   /** Rejects rather than write an object that `#read` would refuse. */
@@ -342,11 +371,11 @@ export class Archive {
     }
     const invalid = shape(parseUntrustedJson(json.toString()), '')?.slice(1);
     if (invalid !== undefined) throw new BackupError(`${key} would be unreadable, because ${invalid} is invalid`);
-    await this.store.put(key, bytesSource(gzipSync(json)), { isShared: !key.startsWith(BACKUPS) });
+    await this.#put(key, gzipSync(json), { isShared: !key.startsWith(BACKUPS) });
   }
 
   async #read<T>(key: string, shape: Shape): Promise<T> {
-    const bytes = await readObject(this.store, key);
+    const bytes = await this.#get(key);
     let content: T & { version: unknown };
     try {
       content = Object(parseUntrustedJson(gunzipSync(bytes, { maxOutputLength: this.#maxMetadataBytes }).toString()));

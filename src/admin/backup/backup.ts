@@ -57,6 +57,7 @@ import {
   mayMissTombstones,
   startingAt,
 } from './copy-log.ts';
+import { partitionOf, schemaRecordsIn } from './restore-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
 export interface BackupOptions extends TransferOptions {
@@ -103,6 +104,9 @@ const PARALLEL_CHECKS = 16;
 /** Each pass copies only what was written during the one before, so the second usually outruns compaction. */
 const MAX_PASSES = 4;
 const MAX_CLOCK_SKEW_MS = 60_000;
+/** Clients choose how many omissions there are, and the names in them. */
+const MAX_OMISSIONS = 20;
+const MAX_OMISSION_CHARS = 1000;
 
 const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
 
@@ -124,6 +128,8 @@ interface Passes {
   checkpoint?: Checkpoint;
   /** The log start offsets of the first pass, by `partitionKey`. */
   readonly startOffsets: Map<string, number>;
+  /** The partitions with batches that a restore would refuse, and the reason. */
+  readonly refusals: Map<string, string>;
 }
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
@@ -131,6 +137,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
     account: new Account(),
     newOffsets: new Map(),
     startOffsets: new Map(),
+    refusals: new Map(),
     copiedBytes: 0,
     count: 0,
   };
@@ -149,6 +156,12 @@ async function takePass(
 ): Promise<BackupResult | undefined> {
   const { account, newOffsets } = passes;
   const { warn, omit } = account;
+  const omissions: string[] = [];
+  /** Like `omit`, for something that a restore could not find out from the rest of the backup. */
+  const record = (sentence: string): void => {
+    omit(sentence);
+    omissions.push(sentence.slice(0, MAX_OMISSION_CHARS));
+  };
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
   const { ids, previous } = await openArchive(archive, clusterId, warn);
@@ -160,7 +173,7 @@ async function takePass(
   const pending = await countDelayedMessages(cluster, names, warn);
   const isSelection = (options.topics ?? []).length > 0;
   // Group offsets are read before the end offsets, so they never point past the archived records.
-  const state = await readClusterState(cluster, new Set(names), omit);
+  const state = await readClusterState(cluster, new Set(names), record);
   // A job counts as finished once its retry or dead letter is stored, which may have created a topic.
   const known = new Set(topics.map(({ name }) => name));
   const ofQueues = new Set(state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
@@ -226,7 +239,7 @@ async function takePass(
 
   // Writing the index reserves this location for this cluster's backups.
   if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
-  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, account);
+  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, passes);
   // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
   // the backup, the copied records may belong to the new topic.
   const topicIds = await currentTopicIds(cluster);
@@ -248,19 +261,24 @@ async function takePass(
     return undefined;
   }
   if (exposed.size > 0) {
-    omit(
+    record(
       `keys of ${someOf(exposed)} may be stale or missing in this backup, because compaction kept removing records before ` +
         'they were copied. Set min.compaction.lag.ms to more than a backup takes, and back up again',
     );
   }
+  const [refusal] = passes.refusals.values();
+  if (refusal !== undefined) record(`${someOf(passes.refusals.keys())} cannot be restored: ${refusal}`);
+  const archived = archivedTopics(included);
+  await checkSchemas(archive, archived, options.signal, record);
   const delayedMessages = hasScheduler(included) ? 0 : pending;
   const backup = {
     id: backupId(timeMs),
     clusterId,
-    topics: archivedTopics(included),
+    topics: archived,
     delayedMessages,
     isSelection,
     cutAfterMs,
+    omissions: omissions.slice(-MAX_OMISSIONS),
     ...state,
   };
   await commit(archive, backup);
@@ -273,6 +291,16 @@ async function takePass(
     copiedBytes: passes.copiedBytes,
     totalBytes: totalBytes(segmentsOf(backup).values()),
   };
+}
+
+/** Reads the archived schemas as a restore would. Their log keeps growing, even if the cluster compacts its own. */
+async function checkSchemas(archive: Archive, topics: readonly ArchivedTopic[], signal: AbortSignal, warn: Warn) {
+  for (const topic of topics.filter(({ role }) => role === 'schemas')) {
+    await schemaRecordsIn(partitionOf(archive, topic, 0), signal).catch((failure: Error) => {
+      signal.throwIfAborted();
+      warn(`the schemas cannot be restored: ${failure.message}. To copy them afresh, back up with --full`);
+    });
+  }
 }
 
 /** Rejects unless the location is empty or has only backups of this cluster. */
@@ -513,7 +541,7 @@ async function copyLogs(
   jobs: readonly Job[],
   checkpoint: Checkpoint,
   options: BackupOptions,
-  { warn, omit }: Account,
+  { account: { warn, omit }, refusals }: Passes,
 ) {
   const { clock } = cluster.ports;
   const { segmentBytes = SEGMENT_BYTES } = options;
@@ -552,6 +580,7 @@ async function copyLogs(
             onGap: () => {
               job.hasGaps = true;
             },
+            onRefusal: (reason) => refusals.set(partitionName(job), reason),
             rewrite,
           });
         } catch (failure) {

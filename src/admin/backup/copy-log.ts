@@ -10,7 +10,7 @@ import { partitionName, type TopicIdPartition } from '../../../protocol/topic-pa
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { fetchBatches } from '../copy/stored-batches.ts';
-import { type Archive, type ArchivedLog, BackupError } from './archive.ts';
+import { type Archive, type ArchivedLog, BackupError, refusalOf } from './archive.ts';
 import { endOfEpoch } from './cluster-log.ts';
 import type { Advance } from './transfer.ts';
 
@@ -29,6 +29,8 @@ export interface CopyPorts {
   readonly onSegment: (log: ArchivedLog) => void;
   /** Called if some of the copied offsets have no record. */
   readonly onGap: () => void;
+  /** Called if a restore would refuse one of the copied batches. */
+  readonly onRefusal: (reason: string) => void;
   /** Changes a batch before it is archived, but not its offsets. */
   readonly rewrite?: ((batch: BatchView) => BatchView) | undefined;
 }
@@ -111,6 +113,8 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
     const content = { startOffset: log.endOffset, nextOffset: offset, bytes: Buffer.concat(parts, bytes) };
     [parts, bytes] = [[], 0];
+    const refusal = refusalOf(content.bytes);
+    if (refusal !== undefined) ports.onRefusal(refusal);
     const { clock, random } = cluster.ports;
     const segment = await archive.writeSegment({ topic, topicId, partition }, content, {
       nowMs: clock.now(),

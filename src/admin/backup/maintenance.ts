@@ -11,6 +11,7 @@ import {
   DamagedObject,
   damage,
   missedOffsets,
+  refusalOf,
   segmentsOf,
   totalBytes,
 } from './archive.ts';
@@ -108,6 +109,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
   const segments = new Map<string, ArchivedSegment & { backups: string[] }>();
   const topicIds = new Set<string>();
   const warnings: string[] = [];
+  const lastOmittedIn = new Map<string, string>();
   for (const id of ids) {
     options.signal.throwIfAborted();
     const backup = await archive.readBackup(id).catch(damage);
@@ -117,20 +119,25 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
       continue;
     }
     for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
+    for (const sentence of backup.omissions ?? []) lastOmittedIn.set(sentence, id);
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
     for (const [key, segment] of segmentsOf(backup)) {
       getOrInsert(segments, key, () => ({ ...segment, backups: [] })).backups.push(id);
     }
   }
+  for (const [sentence, id] of lastOmittedIn) warnings.push(`backup ${id}: ${sentence}`);
   const total = totalBytes(segments.values());
   await transferEach(
     [...segments],
     { ...options, label: 'verifying', total },
     async ([key, segment], advance, signal) => {
-      await archive
-        .readSegment(key, segment, signal)
-        .catch((failure) => damaged.push(report(damage(failure), segment.backups)));
+      try {
+        const refusal = refusalOf(await archive.readSegment(key, segment, signal));
+        if (refusal !== undefined) warnings.push(`${key} cannot be restored: ${refusal}`);
+      } catch (failure) {
+        damaged.push(report(damage(failure), segment.backups));
+      }
       advance(segment.sizeBytes);
     },
   );

@@ -1,9 +1,11 @@
 /** Defines the data that a restore reads, and assembles it from the backups in an archive. */
 
-import { type BatchView, batches } from '../../../protocol/records/batch.ts';
+import { type BatchView, batches, records } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count } from '../../common/collections/wording.ts';
 import { deletedBefore } from '../copy/account.ts';
+import { SchemaCollector } from '../copy/schemas.ts';
 import {
   type Archive,
   type ArchivedPartition,
@@ -92,6 +94,21 @@ export async function* readBatches(
   }
 }
 
+/** Reads the schema registry's records. Rejects with MESSAGE_TOO_LARGE if they are more than a restore may hold. */
+export async function schemaRecordsIn(
+  source: SourcePartition,
+  signal: AbortSignal,
+  select = (batch: BatchView): BatchView | undefined => batch,
+): Promise<SchemaRecord[]> {
+  const collector = new SchemaCollector(source.topic);
+  for await (const chunk of readBatches(source, 0, () => {}, signal)) {
+    for (const batch of chunk.flatMap((each) => select(each) ?? [])) {
+      for (const record of batch.isControl ? [] : records(batch)) collector.add(record);
+    }
+  }
+  return collector.records;
+}
+
 /**
  * Chooses the backup to use for a point in time: the first backup taken after that time or, if there is none, the
  * latest backup. The backup before the chosen one supplies any records and topics that were deleted between the two.
@@ -135,6 +152,8 @@ export async function backupSource(
   if (delayedMessages > 0) {
     warnings.push(`backup ${id} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
   }
+  for (const each of new Set([earlier ?? backup, backup]))
+    for (const sentence of each.omissions ?? []) warnings.push(`backup ${each.id}: ${sentence}`);
   const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
     nextId === undefined
       ? topic
@@ -221,7 +240,7 @@ function mergeTopics(
   return [...topics, ...deleted];
 }
 
-function partitionOf(
+export function partitionOf(
   archive: Archive,
   { name: topic, topicId, partitions }: ArchivedTopic,
   partition: number,

@@ -8,11 +8,10 @@ import { createHash } from 'node:crypto';
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
-import { records } from '../../../protocol/records/batch.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import {
   GROUP_METADATA_TOPIC,
@@ -24,8 +23,8 @@ import {
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
-import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
-import { type GroupConfigs, incompleteQueues, topicsOfLocalQueues } from '../copy/group-configs.ts';
+import { aclKey, addAcls, narrow, readAcls } from '../copy/acls.ts';
+import { type GroupConfigs, incompleteQueues, topicsOfLocalQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
@@ -38,7 +37,7 @@ import {
 import { totalLimit } from '../copy/limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
-import { addSchemas, readSchemas, SchemaCollector } from '../copy/schemas.ts';
+import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
@@ -66,6 +65,7 @@ import {
   readBatches,
   type SourcePartition,
   type SourceTopic,
+  schemaRecordsIn,
 } from './restore-source.ts';
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
@@ -506,6 +506,17 @@ async function planRestore(
   if (existingAcls === null && archivedAcls.length > 0) {
     omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
+  // A queue's topics are protected without ACLs of their own, but only under their name and with their group.
+  const ofQueues = new Set(source.state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
+  const rules = [...(existingAcls ?? []), ...acls].filter(({ resourceType }) => resourceType === ResourceType.TOPIC);
+  for (const [from, to] of existingAcls === null ? [] : names) {
+    const isOfQueue = ofQueues.has(from) || from.startsWith(RETRY_TOPIC_PREFIX);
+    if (!isOfQueue || to.startsWith(RETRY_TOPIC_PREFIX) || (isWhole && from === to)) continue;
+    if (rules.some((acl) => narrow(acl, new Set([to])).length > 0)) continue;
+    warn(
+      `no ACL covers ${to}, which has a queue's failed jobs. With allow.everyone.if.no.acl.found, add one before anyone reads it`,
+    );
+  }
   const isClusterGrant = (acl: Acl) =>
     acl.resourceType === ResourceType.CLUSTER && acl.permissionType === AclPermission.ALLOW;
   const existingKeys = new Set(existingAcls?.map(aclKey));
@@ -526,7 +537,9 @@ async function planRestore(
   }
   const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
   if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
-  const archived = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
+  const [log] = schemaLog;
+  const archived =
+    log === undefined ? [] : await schemaRecordsIn(log, options.signal, (batch) => scanOf(log).select(batch));
   const selectsTopic = isWhole ? undefined : (topic: string) => names.has(topic);
   const { records: schemas, notCopied } = runToEnd(
     selectSchemas(archived, localSchemas, {
@@ -607,16 +620,6 @@ function offsetsAtCut(
   return [...known.values(), ...later]
     .flatMap((each) => each ?? [])
     .filter((each) => isRestored(each) && each.offset >= 0 && each.isShareGroup === shareGroups.has(each.group));
-}
-
-async function schemaRecordsIn(scan: PartitionScan, signal: AbortSignal): Promise<SchemaRecord[]> {
-  const collector = new SchemaCollector(scan.source.topic);
-  for await (const chunk of readBatches(scan.source, 0, () => {}, signal)) {
-    for (const batch of chunk.flatMap((each) => scan.select(each) ?? [])) {
-      for (const record of batch.isControl ? [] : records(batch)) collector.add(record);
-    }
-  }
-  return collector.records;
 }
 
 async function copyRecords(

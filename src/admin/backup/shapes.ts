@@ -104,4 +104,5 @@ export const BACKUP_SHAPE = object({
   delayedMessages: optional(count),
   isSelection: optional(flag),
   cutAfterMs: optional(count),
+  omissions: optional(list(text)),
 });

@@ -1,5 +1,6 @@
 /** Chooses the schema registry records that a mirror or restore may apply to another registry (ADR 0132). */
 
+import { createHash } from 'node:crypto';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
@@ -20,6 +21,8 @@ export interface SchemaSelection {
   readonly records: readonly SchemaRecord[];
   /** The subjects that follow the source completely, including its deletions. */
   readonly subjects: readonly string[];
+  /** The subjects for which `isCopy` must be false once the records are applied. */
+  readonly released: readonly string[];
   /** One sentence for each kind of record that is left out. */
   readonly notCopied: readonly string[];
 }
@@ -31,6 +34,8 @@ interface Entry {
   readonly subject: string | null;
   readonly version: number;
   readonly isLive: boolean;
+  /** Identifies a version with its ID and schema, whether or not it is deleted. */
+  readonly identity: string;
   readonly references: readonly string[];
 }
 
@@ -50,11 +55,21 @@ export function* selectSchemas(
   const own = new Set<string>();
   // Registries serialize the same key differently, so a version is identified by its parsed key.
   const ownVersions = new Map<string, SchemaRecord>();
-  for (const { type, subject, version, record } of local.values()) {
-    if (type !== 'SCHEMA' || subject === null || !record.value || isCopy(subject)) continue;
-    own.add(subject);
-    ownVersions.set(`${version} ${subject}`, record);
+  const known = new Set<string>();
+  for (const { type, identity } of entries) {
+    if (type === 'SCHEMA') known.add(identity);
+    yield;
   }
+  const versions = [...local.values()].filter(
+    ({ type, subject, record }) => type === 'SCHEMA' && subject !== null && record.value,
+  );
+  for (const { subject, identity } of versions) {
+    // A version that the source never had was registered here, whoever used the name first.
+    if (!known.has(identity) || !isCopy(subject!)) own.add(subject!);
+    yield;
+  }
+  for (const { subject, version, record } of versions)
+    if (own.has(subject!)) ownVersions.set(`${version} ${subject}`, record);
   const conflicts: SchemaRecord[] = [];
   const selected = yield* selectedSubjects(entries, selectsTopic);
   const deletedUpTo = new Map<string | null, number>();
@@ -87,6 +102,11 @@ export function* selectSchemas(
         conflicts.push({ key: ownVersion.key, value: record.value });
     }
   }
+  const released = new Set<string>();
+  for (const { subject } of [...latest.values(), ...versions]) {
+    if (subject !== null && (own.has(subject) || !inUse.has(subject)) && isCopy(subject)) released.add(subject);
+    yield;
+  }
   const sentences = [
     [unselected, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
     [
@@ -101,6 +121,7 @@ export function* selectSchemas(
   return {
     records: [...entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
     subjects: [...selected].filter((subject) => inUse.has(subject) && !own.has(subject)),
+    released: [...released],
     notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
   };
 }
@@ -157,12 +178,16 @@ function entryOf(record: SchemaRecord): Entry[] {
     const subject = subjectOf(key.subject, '.');
     const context = QUALIFIED.exec(subject ?? '')?.[1] ?? '.';
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];
+    const version = Number(key.version ?? value.version);
     return [
       {
         record,
         type: key.keytype,
         subject,
-        version: Number(key.version ?? value.version),
+        version,
+        identity: createHash('sha256')
+          .update(JSON.stringify([subject, version, value.id, value.schema]))
+          .digest('base64'),
         // Karapace writes an empty value as a tombstone.
         isLive: Boolean(record.value) && value.deleted !== true,
         references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),

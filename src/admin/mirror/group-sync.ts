@@ -31,6 +31,7 @@ const NEW_GROUP_EPOCH = 1;
 /** The key of each offset repeats its group and topic. This allows about 200,000 offsets with ordinary names. */
 const MAX_OFFSETS_CHARS = 20_000_000;
 const OFFSET_CHARS = 60;
+const IF_REFUSED = "Raise this cluster's limit, delete large groups in the source, or promote with --force";
 
 interface GroupSync {
   readonly source: Cluster;
@@ -45,6 +46,8 @@ interface GroupSync {
   readonly isLeftOut: (topic: string) => boolean;
   /** Receives a sentence for each thing that is not copied. */
   readonly notes: string[];
+  /** Receives the failures that hold up a promotion, but not the other groups. */
+  readonly problems: string[];
 }
 
 /**
@@ -98,9 +101,10 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
     notes.push(`group ${group} has consumed in this cluster, so it is not rewound to its position in the source`);
   const changes = different.filter((each) => ahead.has(each) || !used.has(each.group));
   await ledger.add(await mapInSlices(source, ledger.adopts ? offsets : changes, ledgerItem));
-  for (const { group, reason } of await writeGroupOffsets(destination, changes)) {
+  for (const { group, reason, isRefused } of await writeGroupOffsets(destination, changes)) {
     groups.delete(group);
-    notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
+    if (isRefused) sync.problems.push(`the offsets of group ${group} are incomplete, because ${reason}. ${IF_REFUSED}`);
+    else notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
   }
   if (ends.failure !== undefined) throw ends.failure;
   return { groups: [...groups].filter((group) => !shared.has(group)), shared };

@@ -56,7 +56,7 @@ export class Ledger {
   }
 
   async remove(items: readonly string[]): Promise<void> {
-    const removed = new Set(items.map(hashOf));
+    const removed = new Set(await mapInSlices(this.#cluster, items, hashOf));
     if (removed.size > 0) await this.#store([...this.#hashes].filter((hash) => !removed.has(hash)));
   }
 

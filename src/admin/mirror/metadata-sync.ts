@@ -129,6 +129,7 @@ export class MetadataSync {
       localTopics: new Set(this.#options.localTopicNames()),
       isLeftOut: (topic: string) => leftOut.has(topic),
       notes: result.notes,
+      problems: result.problems,
     };
     const { groups = [], shared } = (await attempt('group offsets', syncGroups(sync))) ?? {};
     result.copied.groups = groups.length;
@@ -254,7 +255,7 @@ export class MetadataSync {
       const ledger = this.#ledger;
       const item = (subject: string): string => JSON.stringify(['subject', subject]);
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
-      const { records, subjects, notCopied } = await runInSlices(
+      const { records, subjects, released, notCopied } = await runInSlices(
         source,
         selectSchemas(await readSchemas(source, topic), await readSchemas(destination, localSchemasTopic), {
           selectsTopic: isWhole ? undefined : selectsTopic(definition),
@@ -265,6 +266,7 @@ export class MetadataSync {
       );
       await ledger.add(subjects.map(item));
       await addSchemas(destination, records, localSchemasTopic);
+      await ledger.remove(released.map(item));
       this.#schemas = { endOffsets, subjects: subjects.length, notes: notCopied };
     }
     notes.push(...this.#schemas.notes);

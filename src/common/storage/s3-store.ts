@@ -129,7 +129,7 @@ export class S3Store implements Store {
     const Range = range && `bytes=${position}-${position + Math.max(length, 1) - 1}`;
     const bytes = await this.#send(`read ${key}`, signal, async (client, sending) => {
       try {
-        const receiving: SendOptions = { ...sending, memory };
+        const receiving: SendOptions = { ...sending, memory, rangeBytes: range?.length };
         const { Body, $metadata } = await client.send(
           new GetObjectCommand({ ...this.#objectOf(key), Range }),
           receiving,

@@ -23,6 +23,8 @@ export interface SendOptions {
   readonly abortSignal?: AbortSignal;
   /** A buffer to receive the response body. */
   readonly memory?: Buffer | undefined;
+  /** The length of the requested range. */
+  readonly rangeBytes?: number | undefined;
 }
 
 /** The size limit for listings, error bodies, and objects that are read in full. */
@@ -30,13 +32,13 @@ const MAX_BYTES = 64 * 1024 ** 2;
 
 export function requestHandler(http: HttpClient, timeoutMs: number) {
   return {
-    async handle(request: SdkRequest, { abortSignal: signal, memory }: SendOptions = {}) {
+    async handle(request: SdkRequest, { abortSignal: signal, memory, rangeBytes = 0 }: SendOptions = {}) {
       const { method, body } = request;
       const url = urlOf(request);
       const headers = Object.fromEntries(
         Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]),
       );
-      const maxBytes = Math.max(memory?.length ?? 0, MAX_BYTES);
+      const maxBytes = Math.max(rangeBytes, MAX_BYTES);
       const response = await http
         .send({ method, url, headers, body: () => piecesOf(body), timeoutMs, maxBytes, memory, signal })
         .catch((error: unknown) => {

@@ -48,7 +48,7 @@ export interface Store {
   put(key: string, source: Source, options?: PutOptions): Promise<void>;
   /**
    * Reads a byte range of an object, or the whole object if no range is given. Returns fewer bytes than requested if
-   * the object ends before the end of the range.
+   * the object ends before the end of the range. An object above 64 MiB needs a range.
    */
   read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer>;
   /**

@@ -2,10 +2,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Archive, backupId } from '../../../src/admin/backup/archive.ts';
+import { Archive, backupId, segmentKey } from '../../../src/admin/backup/archive.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
 import { bytesSource, StoreError } from '../../../src/common/storage/store.ts';
+import { fakeS3, listen, open } from '../../broker/tier/fake-s3.ts';
 
 test('the index of a directory archive stays intact when several backups write it concurrently', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
@@ -40,4 +42,20 @@ test.skipIf(process.platform === 'win32')('links in a directory archive never le
     await expect(attempt()).rejects.toThrow(StoreError);
     expect(readFileSync(victim, 'utf8')).toBe('precious');
   }
+});
+
+test('an archive in S3 reads a segment that is larger than any other response may be', async () => {
+  const { url, close } = await listen(fakeS3());
+  const store = await open({ samsaRemoteStorageS3Endpoint: url });
+  onTestFinished(() => {
+    store.close();
+    close();
+  });
+  const archive = new Archive(store);
+  const { signal } = new AbortController();
+  const partition = { topic: 'a', topicId: 'A'.repeat(22), partition: 0 };
+  const bytes = Buffer.alloc(64 * 1024 ** 2 + 1, 'a pattern of 23 letters');
+  const ports = { nowMs: 0, random: seededRandom(1), signal };
+  const segment = await archive.writeSegment(partition, { startOffset: 0, nextOffset: 1, bytes }, ports);
+  expect((await archive.readSegment(segmentKey(partition, segment), segment, signal)).equals(bytes)).toBe(true);
 });

@@ -79,3 +79,13 @@ test("an edited backup cannot choose the dead-letter topic of the cluster's own 
   await json('restore', '--from', directory);
   expect(await configsOfGroup(cluster, 'payments')).not.toHaveProperty(['errors.deadletterqueue.topic.name']);
 });
+
+test('a restore and verify repeat what a backup left out, without its control characters', async () => {
+  const directory = await backUp();
+  editBackup(directory, (backup) => JSON.stringify({ ...backup, omissions: ['group \x1b[2Jx is not backed up'] }));
+  const { run } = await startNode();
+  for (const { stderr } of [await run('restore', '--from', directory), await run('backup', 'verify', directory)]) {
+    expect(stderr).toMatch(/group .*x is not backed up/);
+    expect(stderr).not.toContain('\x1b');
+  }
+});

@@ -4,7 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import * as mirrorRules from '../../../protocol/mirror.ts';
 import { BatchView, type NewRecord } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
@@ -13,6 +14,7 @@ import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-h
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
+import { verify } from '../../../src/admin/backup/maintenance.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
@@ -32,7 +34,7 @@ import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import type { SchemaRecord } from '../../../src/client/schemas-topic.ts';
+import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -831,4 +833,70 @@ it('a restored topic is not left without ACLs if only a prefixed ALLOW protected
   expect(await restored(old, 'old.cards')).toEqual(literal('old.cards'));
   expect(await restored(old, 'pay.copy')).toEqual([]);
   expect(await restored(fresh, 'pay.cards')).toEqual(literal('pay.cards'));
+});
+
+it('a backup warns for as long as its schemas are more than a restore reads, and a restore repeats that', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.finish(createSchemasTopic(old.cluster, '_schemas'));
+  // Each JSON value counts as 64 bytes.
+  const record = { key: '{}', value: JSON.stringify(Array(90_000).fill(0)) };
+  for (let offset = 0; offset < 12; offset++)
+    await world.finish(appendAt(old.cluster, { topic: '_schemas', partition: 0 }, offset, [record]));
+  const warnings = [expect.stringMatching(/schemas cannot be restored.* 64 MiB/)];
+  expect([await world.backUp(old), await world.backUp(old)]).toMatchObject([{ warnings }, { warnings }]);
+  expect(await world.finish(verify(world.bucket, { signal }))).toMatchObject({ warnings });
+  await expect(world.restore(fresh)).rejects.toThrow('--no-schemas');
+  expect(await world.restore(fresh, { schemasTopic: null })).toMatchObject({ warnings });
+});
+
+it('a backup and verify warn of records that a restore would refuse', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(new Producer(old.cluster).send('a', [{ value: 'a' }]));
+  vi.spyOn(mirrorRules, 'checkSourceBatch').mockImplementation(() => {
+    throw new KafkaError('INVALID_RECORD', 'refusing to copy it');
+  });
+  onTestFinished(() => void vi.restoreAllMocks());
+  const warnings = [expect.stringMatching(/cannot be restored.*refusing to copy it/)];
+  expect(await world.backUp(old)).toMatchObject({ warnings });
+  expect((await world.finish(verify(world.bucket, { signal }))).warnings).toEqual(expect.arrayContaining(warnings));
+  expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual(warnings);
+});
+
+it('a restore warns if a renamed retry or dead-letter topic has no ACL', async () => {
+  const { world, old } = await start(AUTHORIZER);
+  await world.createQueue(old);
+  await world.finish(ensureTopic(old.cluster, { name: 'samsa.retry.jobs' }));
+  await world.backUp(old);
+  const warningsOf = async (from: string) =>
+    (await world.restore(old, { topics: [from], renames: new Map([[from, 'copy']]), dryRun: true })).warnings.join();
+  expect(await warningsOf('dlq.jobs')).toContain('no ACL covers copy');
+  expect(await warningsOf('samsa.retry.jobs')).toContain('no ACL covers copy');
+  expect(await warningsOf('jobs')).not.toContain('no ACL');
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW, principal: 'User:a' };
+  const resource = { resourceType: ResourceType.TOPIC, resourceName: 'co', patternType: PatternType.PREFIXED };
+  await world.finish(addAcls(old.cluster, [{ ...rule, ...resource }]));
+  expect(await warningsOf('dlq.jobs')).not.toContain('no ACL');
+});
+
+it('a promotion waits for a group whose offsets this cluster refuses', async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open({ 'offset.metadata.max.bytes': '30000' }), await world.open()];
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  const commit = (group: string, metadata: string) =>
+    world.finish(commitOffsets(old.cluster, group, [{ topic: 'a', partition: 0, offset: 0, metadata }]));
+  await commit('refused', 'm'.repeat(5000));
+  await commit('billing', '');
+  await world.mirror(old, fresh);
+  let isPromoted = false;
+  const promotion = promoteMirror(fresh.cluster, 'old', {}).then(() => {
+    isPromoted = true;
+  });
+  await world.run(40_000);
+  expect(isPromoted).toBe(false);
+  const { problems } = await world.finish(describeMirror(fresh.cluster, 'old'));
+  expect(problems).toEqual([expect.stringMatching(/refused .*OFFSET_METADATA_TOO_LARGE/)]);
+  expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['a'])))).toMatchObject([{ group: 'billing' }]);
+  await commit('refused', '');
+  await world.finish(promotion);
 });

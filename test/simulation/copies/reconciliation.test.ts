@@ -181,3 +181,28 @@ it('an offset that the source deletes in only one partition is deleted in the mi
   await world.run(8000);
   expect(await copied()).toEqual([0]);
 });
+
+it('a source cannot delete a subject that this cluster registered under a name that the source once used', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: '_schemas', partition: 0 };
+  const first = schema('pay-value', 1);
+  await register(world, old, [first]);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  await world.finish(appendAt(old.cluster, place, 1, [{ ...first, value: null }]));
+  await world.run(8000);
+  const own = schema('pay-value', 2, { schema: '"long"' });
+  expect(await world.finish(appendAt(fresh.cluster, place, 2, [own]))).toBe(true);
+  // The source has even guessed the schema.
+  await world.finish(appendAt(old.cluster, place, 2, [own, deletion('pay-value')]));
+  await world.promote(fresh);
+  expect((await world.finish(readSchemas(fresh.cluster))).slice(2)).toEqual([own]);
+});
+
+it("a subject in the ledger is this cluster's own if it has a version that the source never had", () => {
+  const source = [schema('pay-value', 1), deletion('pay-value')];
+  const scope = { selectsTopic: undefined, isCopy: () => true, copiesMode: false };
+  const applied = (local: SchemaRecord) => runToEnd(selectSchemas(source, [local], scope)).records;
+  expect(applied(schema('pay-value', 1))).toEqual(source);
+  expect(applied(schema('pay-value', 1, { schema: '"long"' }))).toEqual([]);
+});
