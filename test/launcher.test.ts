@@ -1,6 +1,6 @@
 /** The single executable's launcher, run by plain Node with stand-ins for the assets of the executable. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -47,4 +47,18 @@ describe.skipIf(process.platform === 'win32')('a chosen cache directory', () => 
     if (isRoot) chownSync(file, 4242, 4242);
     expect(launch(cache, isRoot ? '' : 'process.geteuid = () => -2;')).toMatch(/other users can write to/);
   });
+});
+
+test.runIf(process.platform === 'linux')('an XDG_CACHE_HOME that a group can write to is not used', () => {
+  const [shared, temporary] = [plantedCache().cache, plantedCache().cache];
+  chmodSync(shared, 0o775);
+  // A group with the user's own ID counts as private.
+  const prelude = `
+    Object.assign(process.env, ${JSON.stringify({ XDG_CACHE_HOME: join(shared, 'cache'), TMPDIR: temporary })});
+    const fs = require('node:fs');
+    const { statSync } = fs;
+    fs.statSync = (path, options) =>
+      path === ${JSON.stringify(shared)} ? Object.assign(statSync(path), { gid: -2 }) : statSync(path, options);`;
+  expect(launch('', prelude)).toBe('genuine\n');
+  expect(readdirSync(shared)).toEqual(['v1']);
 });

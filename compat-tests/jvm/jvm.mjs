@@ -86,6 +86,12 @@ await scenario('an executable in a cache that other users can write to is not ru
   const { code, log } = await hold({ SAMSA_CACHE_DIR: join(shared, 'samsa') }).exited;
   assert.equal(code, 1);
   assert.match(log, /other users can write to .*Set samsa.cache.dir/);
+  // Only Linux has XDG_CACHE_HOME.
+  if (process.platform !== 'linux') return;
+  chmodSync(join(shared, 'samsa'), 0o700);
+  chmodSync(shared, 0o777);
+  const inShared = await hold({ SAMSA_CACHE_DIR: '', XDG_CACHE_HOME: shared }).exited;
+  assert.match(inShared.log, /other users can write to .*shared\. Set samsa.cache.dir/);
 });
 
 await scenario(

@@ -57,7 +57,7 @@ function* caches() {
   }[process.platform];
   // Use the user's cache directory only if this user owns it, and others cannot replace what is in it. Under sudo, the
   // home directory may belong to another user.
-  const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || (status.mode & 0o1002) !== 0o002);
+  const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || (status.mode & 0o1000) !== 0 || !isShared(status));
   if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isUsable(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
   }
@@ -68,15 +68,16 @@ function isOwn({ uid }) {
   return process.geteuid === undefined || uid === process.geteuid();
 }
 
-/**
- * Anyone who can write to the cache could run code as this user. Root may own it, as in the image. Write access for the
- * group is harmless if that is the user's private group.
- */
+/** Whether others have write access. That of the group is harmless if it is the user's private group. */
+function isShared({ uid, gid, mode }) {
+  return (mode & (uid !== 0 && gid === uid ? 0o002 : 0o022)) !== 0;
+}
+
+/** Anyone who can write to the cache could run code as this user. Root may own it, as in the image. */
 function checkPrivate(path, status = fs.lstatSync(path)) {
   if (process.platform === 'win32') return;
-  const others = status.uid !== 0 && status.gid === status.uid ? 0o002 : 0o022;
   const isTrusted = isOwn(status) || status.uid === 0;
-  if (isTrusted && !status.isSymbolicLink() && (status.mode & others) === 0) return;
+  if (isTrusted && !status.isSymbolicLink() && !isShared(status)) return;
   throw new Error(`other users can write to ${path}`);
 }
 

@@ -115,7 +115,13 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
   const byPartition = groupBy(segments, ({ partition }) => partition);
   const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
     const own = byPartition.get(partition) ?? [];
-    const spans = lineage(copiesIn(own));
+    const { spans, hasDiverged } = lineage(copiesIn(own));
+    if (hasDiverged) {
+      warnings.push(
+        `the bucket has several histories of ${partitionName({ topic, partition })}, and the later leader's records are restored. ` +
+          'After more than one unclean election, the cluster may have had the others',
+      );
+    }
     const startOffset = spans[0]?.copy.startOffset ?? 0;
     const endOffset = spans.at(-1)?.nextOffset ?? 0;
     for (const [at, { copy }] of spans.entries()) {
@@ -155,7 +161,7 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
  * After an unclean leader election, the bucket also contains records that were later truncated. They can be recognized
  * because a later leader epoch starts at or before their offsets.
  */
-function lineage(copies: readonly Copy[]): { copy: Copy; nextOffset: number }[] {
+function lineage(copies: readonly Copy[]) {
   const starts = new Map<number, number>();
   for (const { leaderEpoch, offset } of copies.flatMap(({ leaderEpochs }) => leaderEpochs)) {
     starts.set(leaderEpoch, Math.min(offset, starts.get(leaderEpoch) ?? offset));
@@ -167,17 +173,19 @@ function lineage(copies: readonly Copy[]): { copy: Copy; nextOffset: number }[] 
     end = Math.min(end, offset);
   }
   const spans: { copy: Copy; nextOffset: number }[] = [];
+  let hasDiverged = false;
   for (const copy of [...copies].sort((a, b) => a.startOffset - b.startOffset)) {
     let nextOffset = copy.endOffset + 1;
     for (const [at, { leaderEpoch, offset }] of copy.leaderEpochs.entries()) {
       const epochEnd = ends.get(leaderEpoch)!;
       if (epochEnd >= (copy.leaderEpochs[at + 1]?.offset ?? nextOffset)) continue;
       nextOffset = Math.max(epochEnd, offset);
+      hasDiverged = true;
       break;
     }
     if (nextOffset > Math.max(copy.startOffset, spans.at(-1)?.nextOffset ?? 0)) spans.push({ copy, nextOffset });
   }
-  return spans;
+  return { spans, hasDiverged };
 }
 
 function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: string): SourceSegment {

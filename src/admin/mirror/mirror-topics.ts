@@ -14,6 +14,7 @@ import type { BrokerLink } from '../../client/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { readReport } from '../../client/reports.ts';
 import { createTopic } from '../../client/topics.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
@@ -31,6 +32,8 @@ const CLUSTER_SPECIFIC =
 export const CLUSTER_SPECIFIC_NOTE = 'replication, min.insync.replicas and tiering follow the defaults of this cluster';
 /** The number of gaps that a topic's config lists. */
 export const MAX_GAPS = 20;
+/** Each stop can keep a broker busy with abort markers. */
+const PARALLEL_STOPS = 8;
 
 export interface NewMirrorTopic {
   readonly name: string;
@@ -181,11 +184,9 @@ export async function promoteTopics(
   const removals = Object.values(MIRROR_TOPIC_KEYS).map((name) => ({ name, value: null, configOperation: DELETE }));
   for (const { name: topic } of topics) {
     const { partitions } = await cluster.topic(topic);
-    await Promise.all(
-      partitions.map(({ partitionIndex: partition }) =>
-        cluster.retrying(() => sendMirrorOperation(cluster, { topic, partition }, 'stop')),
-      ),
-    );
+    await inParallel(partitions, PARALLEL_STOPS, async ({ partitionIndex: partition }) => {
+      await cluster.retrying(() => sendMirrorOperation(cluster, { topic, partition }, 'stop'));
+    });
   }
   await onStopped?.(topics);
   for (const { name } of topics) await alter(name, removals);

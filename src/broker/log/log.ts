@@ -388,7 +388,13 @@ export class Log {
   /** The producer state at the log end offset, including in-flight writes. */
   get producers(): Pick<
     ProducerState,
-    'size' | 'entries' | 'beginVerification' | 'oldestTransactionTimestamp' | 'transactionFirstOffset'
+    | 'size'
+    | 'entries'
+    | 'ongoing'
+    | 'ongoingCount'
+    | 'beginVerification'
+    | 'oldestTransactionTimestamp'
+    | 'transactionFirstOffset'
   > {
     return this.#state.producers;
   }

@@ -91,8 +91,9 @@ export class Mirror {
   /**
    * Returns the mirror's status report. It lists only topics that are lagging or have a problem, and only as many as
    * fit in `maxBytes`.
+   * @param share this mirror's part of the room for problems and notes, from 0 to 1
    */
-  report(maxBytes: number): MirrorReport {
+  report(maxBytes: number, share: number): MirrorReport {
     const topics = this.fetcher?.topics() ?? [];
     const behind = topics
       .filter(({ lag, problem }) => lag !== 0 || problem !== null)
@@ -111,7 +112,7 @@ export class Mirror {
       lag: behind.some(({ lag }) => lag === null) ? null : behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0),
       topics: listed,
       isCut: listed.length < behind.length,
-      sync: this.#coordinator?.report() ?? null,
+      sync: this.#coordinator?.report(share) ?? null,
     };
   }
 

@@ -36,7 +36,8 @@ export class Mirrors {
   }
 
   report(): MirrorReport[] {
-    const running = Array.from(this.all, (mirror) => mirror.report(MAX_TOPIC_REPORT_BYTES / this.#mirrors.size));
+    const share = 1 / this.#mirrors.size;
+    const running = Array.from(this.all, (mirror) => mirror.report(share * MAX_TOPIC_REPORT_BYTES, share));
     return [...running, ...this.#promoted];
   }
 

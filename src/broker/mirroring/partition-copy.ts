@@ -51,6 +51,7 @@ export class PartitionCopy {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #buffers: BrokerPorts['buffers'];
+  readonly #scheduler: BrokerPorts['scheduler'];
   readonly #storeGap: StoreGap;
   readonly #paceSegment: () => Promise<void>;
   #leader: SourceLeader | undefined;
@@ -70,7 +71,7 @@ export class PartitionCopy {
   constructor(
     partition: Partition,
     sourceTopicId: string,
-    { clock, loggers, buffers }: BrokerPorts,
+    { clock, loggers, buffers, scheduler }: BrokerPorts,
     storeGap: StoreGap,
     paceSegment: () => Promise<void>,
   ) {
@@ -82,6 +83,7 @@ export class PartitionCopy {
     this.#clock = clock;
     this.#logger = loggers.named('samsa.replication');
     this.#buffers = buffers;
+    this.#scheduler = scheduler;
   }
 
   /** The partition's leader in the source; undefined until it has been looked up. */
@@ -180,8 +182,9 @@ export class PartitionCopy {
     const isEmpty = fetchOffset === highWatermark;
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
     await this.#reportDeleted(endOffset, logStartOffset);
-    const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
-    for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
+    const gapEnd = Math.min(nextOffset, logStartOffset);
+    const offset = endOffset < gapEnd ? await this.#abortInGap(endOffset, gapEnd) : endOffset;
+    for (const append of mirrorAppends(batches, offset, nextOffset)) {
       if (!this.isCurrent) return;
       const { segmentCount } = partition.log;
       await this.append(append.records);
@@ -211,6 +214,8 @@ export class PartitionCopy {
     if (initial === undefined && endOffset === 0) return;
     const from = Math.max(endOffset, Number(initial?.[topicPartition.partition] ?? 0));
     if (from >= sourceStartOffset) return;
+    // Each gap costs a metadata record, and a source can claim one in every response.
+    if (this.#reportedOffset > 0) await this.#paceSegment();
     await this.#storeGap(from, sourceStartOffset);
     this.#reportedOffset = sourceStartOffset;
     this.#logger.warn({ partition: name }, deletedBefore('mirrored', name, from, sourceStartOffset));
@@ -219,14 +224,21 @@ export class PartitionCopy {
   /**
    * Handles offsets that the source deleted before they could be copied. The deleted range may have contained the
    * markers of transactions that are still open in the local log. Those transactions would block `read_committed`
-   * consumers forever, so abort markers are written for them at offsets within the range.
+   * consumers forever, so abort markers are written for them at offsets within the range. Resolves with the offset after them.
    */
-  #skipDeleted(from: number, to: number): BatchView[] {
-    if (from >= to) return [];
+  async #abortInGap(from: number, to: number): Promise<number> {
     const { log } = this.partition;
-    return allBatches(
-      Buffer.concat(abortMarkers(log.producers.entries(), from, this.#clock.now()).slice(0, to - from)),
-    );
+    const end = Math.min(to, from + log.producers.ongoingCount);
+    const slices = this.#scheduler.slices().begin();
+    let offset = from;
+    while (offset < end && this.isCurrent) {
+      const markers = abortMarkers(log.producers.ongoing(), offset, this.#clock.now(), end - offset);
+      if (markers.length === 0) break;
+      await this.append(Buffer.concat(markers));
+      offset += markers.length;
+      if (slices.isOver) await slices.pause();
+    }
+    return offset;
   }
 
   /**

@@ -8,6 +8,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import * as mirrorRules from '../../../protocol/mirror.ts';
 import { BatchView, type NewRecord } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import * as control from '../../../protocol/records/control.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
@@ -23,10 +24,12 @@ import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
+import { MetadataSync } from '../../../src/admin/mirror/metadata-sync.ts';
 import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
-import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
+import { MirrorPartitionWriter, sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
+import * as mirrorSteps from '../../../src/broker/log/appends/mirror-batches.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { decodeCopy, schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
@@ -899,4 +902,43 @@ it('a promotion waits for a group whose offsets this cluster refuses', async () 
   expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['a'])))).toMatchObject([{ group: 'billing' }]);
   await commit('refused', '');
   await world.finish(promotion);
+});
+
+it('a gap and a promotion abort open transactions in small steps, and build no marker in vain', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: 'a', partition: 0 };
+  const topic = { name: 'a', partitions: 1, configs: new Map(), mirror: 'older', source: 'x' };
+  await world.finish(createMirrorTopic(old.cluster, topic));
+  const writer = await world.finish(MirrorPartitionWriter.open(old.cluster, place));
+  const open = Array.from({ length: 2400 }, (_, at) =>
+    buildBatch([EMPTY], { baseOffset: at, producerId: at, producerEpoch: 0, baseSequence: 0, isTransactional: true }),
+  );
+  await world.finish(writer.append(Buffer.concat(open)));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const built = vi.spyOn(control, 'buildEndTxnMarker');
+  const applied = vi.spyOn(mirrorSteps, 'mirrorBatches');
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (const gapEnd of [2401, 3500]) {
+    await world.finish(stopMirror(fresh.cluster, 'old'));
+    await world.finish(writer.deleteBefore(gapEnd));
+    await world.mirror(old, fresh);
+    await world.run(8000);
+    expect(built.mock.calls.length).toBe(gapEnd - 2400);
+  }
+  await world.promote(fresh, { force: true });
+  const { log } = world.nodes[1]!.broker.replicas.get(place);
+  expect([log.logEndOffset, log.lastStableOffset]).toEqual([4800, 4800]);
+  expect(Math.max(...applied.mock.results.map(({ value }) => value.length))).toBeLessThanOrEqual(500);
+});
+
+it("a source's names cannot make the status of mirrors too large to send", async () => {
+  const { world, old, fresh } = await start();
+  const lines = Array.from({ length: 10 }, (_, at) => `${at}`.padEnd(400, '\x01'));
+  const copied = { groups: 0, acls: 0, subjects: 0 };
+  vi.spyOn(MetadataSync.prototype, 'run').mockResolvedValue({ problems: lines, notes: lines, copied });
+  onTestFinished(() => void vi.restoreAllMocks());
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  expect((await world.finish(describeMirror(fresh.cluster, 'old'))).problems[0]).toContain('0\x01');
 });

@@ -16,6 +16,8 @@ import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
+import type { AppendInfo } from '../../log/appends/appender.ts';
+import type { Partition } from '../../replication/partition.ts';
 import { mayDoToCluster } from '../access/access.ts';
 import type { PartitionWrite, ProduceCall } from './partition-write.ts';
 import { isSchedulerRequest, serveBroker, serveClient, serveCopies } from './scheduling.ts';
@@ -66,7 +68,13 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
     const partition = write.authorize(topic);
     if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
     write.beginAppend(partition);
-    partition.startMirrorOperation(mirrorOperation, records, write);
+    if (mirrorOperation === 'append') partition.startMirrorOperation(mirrorOperation, records, write);
+    else {
+      stopMirroring(partition, broker).then(
+        (info) => write.appended(info),
+        (thrown) => write.refused(thrown),
+      );
+    }
   } else if (isSchedulerRequest(records)) {
     const partition = write.authorize(topic);
     serveClient(partition, write.checkBatch(partition, records), write.produce).then(
@@ -77,4 +85,20 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
     return false;
   }
   return true;
+}
+
+/** Aborts a mirror partition's open transactions, some at a time. Resolves with the last append. */
+async function stopMirroring(partition: Partition, { scheduler }: ProduceCall['broker']): Promise<AppendInfo> {
+  const { leaderEpoch } = partition;
+  const slices = scheduler.slices().begin();
+  for (;;) {
+    partition.checkLeader(leaderEpoch);
+    const before = partition.log.producers.ongoingCount;
+    const info = await new Promise<AppendInfo>((appended, refused) =>
+      partition.startMirrorOperation('stop', Buffer.alloc(0), { appended, refused }),
+    );
+    const { ongoingCount } = partition.log.producers;
+    if (ongoingCount === 0 || ongoingCount >= before) return info;
+    await slices.pause();
+  }
 }

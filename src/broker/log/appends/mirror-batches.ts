@@ -13,6 +13,9 @@ import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 
+/** Building this many markers takes about 5 ms, and a source can leave 300,000 transactions open. */
+const MAX_MARKERS = 500;
+
 /**
  * Returns the batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no
  * gaps.
@@ -26,7 +29,7 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     // The mirror has already been promoted to a regular topic, so any open transactions belong to local producers and
     // must not be aborted.
     if (mirror === null) return [];
-    if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers.entries(), nextOffset, nowMs)));
+    if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers.ongoing(), nextOffset, nowMs)));
     throw new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} has not seen the promotion of its topic yet`);
   }
   if (mirror === null || mirror.isStopping) {
@@ -64,18 +67,29 @@ export function adoptBatch(batch: BatchView, leaderEpoch: number, known: KnownPr
   if (producerId !== batch.producerId) batch.setProducerId(producerId);
 }
 
-/** Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. */
-export function abortMarkers(producers: Iterable<ProducerEntry>, baseOffset: number, timestamp: number): Buffer[] {
-  return [...producers]
-    .filter(({ currentTransactionFirstOffset }) => currentTransactionFirstOffset >= 0)
-    .map(({ producerId, producerEpoch, coordinatorEpoch }, at) =>
+/**
+ * Builds abort markers for the first `maxCount` of the open transactions, at consecutive offsets from `baseOffset`. It
+ * builds at most `MAX_MARKERS`, so callers repeat it for the rest.
+ */
+export function abortMarkers(
+  ongoing: Iterable<ProducerEntry>,
+  baseOffset: number,
+  timestamp: number,
+  maxCount = MAX_MARKERS,
+): Buffer[] {
+  const markers: Buffer[] = [];
+  for (const { producerId, producerEpoch, coordinatorEpoch } of ongoing) {
+    if (markers.length >= Math.min(maxCount, MAX_MARKERS)) break;
+    markers.push(
       buildEndTxnMarker({
         type: 'abort',
         producerId,
         producerEpoch,
         timestamp,
         coordinatorEpoch: Math.max(coordinatorEpoch, 0),
-        baseOffset: baseOffset + at,
+        baseOffset: baseOffset + markers.length,
       }),
     );
+  }
+  return markers;
 }

@@ -72,6 +72,15 @@ export class ProducerState {
     return this.#producers.values();
   }
 
+  get ongoingCount(): number {
+    return this.#ongoing.size;
+  }
+
+  /** The producers that have an ongoing transaction, oldest transaction first. */
+  *ongoing(): Generator<ProducerEntry> {
+    for (const producerId of this.#ongoing.values()) yield this.#producers.get(integerKey(producerId))!;
+  }
+
   /** Resets the state to the given producer entries (none by default), as of `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();

@@ -12,6 +12,7 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -154,12 +155,18 @@ final class Executable {
       var probe = Files.createTempFile("samsa", null);
       var self = Files.getAttribute(probe, "unix:uid");
       Files.delete(probe);
-      for (var path = executable; path != null && path.startsWith(cache); path = path.getParent()) {
+      // Whoever can write to the user's cache directory can replace ours in it, unless it is sticky.
+      var top = setting("samsa.cache.dir").isPresent() ? cache : cache.getParent();
+      for (var path = executable; path != null && path.startsWith(top); path = path.getParent()) {
         if (!Files.exists(path)) continue;
         var status = Files.readAttributes(path, "unix:uid,gid,mode");
         var owner = status.get("uid");
         var others = !owner.equals(0) && owner.equals(status.get("gid")) ? 0002 : 0022;
-        if ((owner.equals(self) || owner.equals(0)) && ((int) status.get("mode") & others) == 0) continue;
+        var mode = (int) status.get("mode");
+        var isSticky = !path.startsWith(cache) && (mode & 01000) != 0;
+        var linkOwner = Files.getAttribute(path, "unix:uid", LinkOption.NOFOLLOW_LINKS);
+        var isTrusted = (owner.equals(self) || owner.equals(0)) && (linkOwner.equals(self) || linkOwner.equals(0));
+        if (isTrusted && (isSticky || (mode & others) == 0)) continue;
         var advice = "Set samsa.cache.dir to a directory that only you can write to";
         throw new SamsaException("other users can write to " + path + ". " + advice);
       }
