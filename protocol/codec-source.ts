@@ -52,7 +52,7 @@ const MINIMUM_BYTES: Record<ScalarKind, number> = {
   records: 1,
 };
 
-/** An incremental codec yields once after every `STEP_MASK + 1` array elements. */
+/** An incremental encoder yields once after every `STEP_MASK + 1` array elements. */
 const STEP_MASK = 63;
 
 class SourceGenerator {
@@ -101,7 +101,7 @@ class SourceGenerator {
       this.#inSteps &&
       Object.values(fields).some(
         (field) =>
-          this.#present(field) &&
+          inVersions(field.versions, this.#version) &&
           (field.kind === 'array' || (field.kind === 'struct' && this.#hasSteps(field.fields!))),
       )
     );
@@ -111,7 +111,7 @@ class SourceGenerator {
     return hasSteps ? `(yield* ${name}(${args}))` : `${name}(${args})`;
   }
 
-  /** Runs `generate` so that it emits plain functions, not generators. Used for tagged fields, which are small. */
+  /** Runs `generate` so that it emits plain functions, not generators. Tagged fields are encoded this way. */
   #withoutSteps<T>(generate: () => T): T {
     const inSteps = this.#inSteps;
     this.#inSteps = false;
@@ -195,16 +195,23 @@ class SourceGenerator {
       const at = `${path}.${name}`;
       return `    ${name}: ${this.#present(field) ? this.#read(field, at) : this.#default(field, at)},`;
     });
-    const tagged = this.flexible ? this.#withoutSteps(() => this.#readTagged(fields, path)) : '';
+    const tagged = this.flexible ? this.#readTagged(fields, path) : '';
     const body = `  const o = {\n${members.join('\n')}\n  };\n${tagged}  return o;`;
     return this.#add('decode', 'r', body, hasSteps);
   }
 
+  /**
+   * Kafka never writes a tag twice, but reads every copy and keeps the last. This rejects a repeated known tag instead,
+   * because one struct could otherwise fill the whole message, and decoding pauses only between array elements.
+   */
   #readTagged(fields: Fields, path: string): string {
     const cases = this.#tagged(fields).map(
-      ([name, field]) => `      case ${field.options.tag}: o.${name} = ${this.#read(field, `${path}.${name}`)}; break;`,
+      ([name, field], index) => `      case ${field.options.tag}:
+        if (seen === (seen |= ${1 << index})) throw new DecodeError('${path}: tagged field ' + tag + ' is repeated');
+        o.${name} = ${this.#read(field, `${path}.${name}`)};
+        break;`,
     );
-    return `  for (let count = r.taggedFieldCount(); count > 0; count--) {
+    return `  for (let count = r.taggedFieldCount()${cases.length > 0 ? ', seen = 0' : ''}; count > 0; count--) {
     const tag = r.uvarint();
     const size = r.uvarint();
     if (size > r.remaining) throw new DecodeError('${path}: tagged field ' + tag + ' of ' + size + ' bytes, ' + r.remaining + ' are left');
@@ -267,7 +274,7 @@ ${cases.join('\n')}
         ? this.#readScalar(field, this.#kind(element), compact, false, path)
         : this.#call(this.decoder(element!, path), 'r', this.#hasSteps(element!));
     const none = nullable ? 'return null;' : `throw new DecodeError('${path} must not be null');`;
-    const step = this.#inSteps ? `if ((i & ${STEP_MASK}) === ${STEP_MASK}) yield; ` : '';
+    const step = this.#inSteps ? 'if (r.endsStep()) yield; ' : '';
     return this.#add(
       'array',
       'r',

@@ -26,6 +26,11 @@ const STRING_BYTES_PER_ELEMENT = 2048;
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
+/**
+ * How much incremental decoding reads before it yields at the next array element. Steps are measured in bytes, because
+ * a few elements can hold megabytes of strings, tagged fields or nested arrays.
+ */
+const STEP_BYTES = 2048;
 
 /**
  * Reads Kafka's primitive types from a buffer, forward only. Checks that the bytes exist before it reads or allocates
@@ -45,6 +50,7 @@ export class Reader {
   violation: string | undefined;
   readonly #names: NameCache | undefined;
   #idCount = 0;
+  #stepEnd = 0;
   #largeIds: Set<number> | undefined;
 
   constructor(buffer: Buffer, position?: number, end?: number);
@@ -59,6 +65,13 @@ export class Reader {
 
   get remaining(): number {
     return this.end - this.position;
+  }
+
+  /** @internal Whether incremental decoding should yield now. If so, the next step begins here. */
+  endsStep(): boolean {
+    if (this.position < this.#stepEnd) return false;
+    this.#stepEnd = this.position + STEP_BYTES;
+    return true;
   }
 
   /** Advances by `size` bytes and returns their start position. */
