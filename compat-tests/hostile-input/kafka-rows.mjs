@@ -77,6 +77,8 @@ const special = {
       const resources = [{ resourceType: 16, resourceName: 'metrics', configs }];
       return { name: `${name} in a client metrics subscription`, bodies: () => [{ resources }] };
     }),
+  ConsumerGroupHeartbeat: largeSubscriptions,
+  ShareGroupHeartbeat: largeSubscriptions,
   StreamsGroupHeartbeat: (valid) => {
     const taskOffsets = times(45_000, (i) => ({ subtopologyId: i.toString(36), partition: 0, offset: 1 }));
     // Join first, because task offsets are stored only for existing groups.
@@ -85,6 +87,14 @@ const special = {
     return [{ name: '70 MB of task offsets', bodies: () => [...joins, ...reports] }];
   },
 };
+
+function largeSubscriptions(valid) {
+  const join = (member) => {
+    const subscribedTopicNames = times(sizes.entries, (i) => `${member}-${i}`);
+    return { ...valid, groupId: `${valid.groupId}-large`, memberId: `m${member}`, subscribedTopicNames };
+  };
+  return [{ name: '20 members with large subscriptions', bodies: () => times(20, join) }];
+}
 
 function firstError(value) {
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return 0;

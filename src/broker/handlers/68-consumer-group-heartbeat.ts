@@ -1,9 +1,8 @@
 /** ConsumerGroupHeartbeat: maintains consumer group membership (KIP-848). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
-import { mayDoToTopic } from './access/access.ts';
+import { checkSubscriptionAccess, mayDoToTopic } from './access/access.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -17,10 +16,9 @@ export const consumerGroupHeartbeat = handler({
 
   async handle(request, context, broker) {
     checkConsumerProtocol(broker);
+    const checking = checkSubscriptionAccess(broker, context, request.subscribedTopicNames);
+    if (checking !== undefined) await checking;
     const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
-    if (request.subscribedTopicNames?.every(mayDescribe) === false) {
-      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
-    }
     return broker.groups.consumerHeartbeat(
       request,
       {

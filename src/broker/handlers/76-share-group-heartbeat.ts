@@ -1,9 +1,7 @@
 /** ShareGroupHeartbeat: maintains share group membership (KIP-932). */
 
-import { AclOperation } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { mayDoToTopic } from './access/access.ts';
+import { checkSubscriptionAccess } from './access/access.ts';
 import { checkShareMemberId, checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -15,10 +13,8 @@ export const shareGroupHeartbeat = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     checkShareMemberId(request.memberId);
-    const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
-    if (request.subscribedTopicNames?.every(mayDescribe) === false) {
-      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
-    }
+    const checking = checkSubscriptionAccess(broker, context, request.subscribedTopicNames);
+    if (checking !== undefined) await checking;
     return broker.groups.share.heartbeat(
       request,
       { clientId: context.clientId, clientHost: context.clientHost },

@@ -32,6 +32,8 @@ import {
 } from './shared/share-requests.ts';
 
 const EMPTY = Buffer.alloc(0);
+/** A session can consist of nonexistent partitions, and an error takes much longer than a valid partition. */
+const ERRORS_PER_TURN = 1000;
 
 type Request = Decoded<typeof shareFetchRequest>;
 type HandlerResponse = Encodable<typeof shareFetchResponse>;
@@ -73,7 +75,10 @@ export const shareFetch = handler({
     // If a later request has arrived on the session, do not wait for records, since that would block the later request.
     const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
-    return responseOf(session, fetched, acknowledged, context, broker);
+    const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_TURN;
+    const response = responseOf(session, fetched, acknowledged, context, broker);
+    if (hasManyResults) await broker.scheduler.slices().pause();
+    return response;
   },
 
   failed(_request, { errorCode, message }) {
@@ -139,7 +144,8 @@ async function fetchAll(
   const fetched: Fetched = new Map();
   const wanted = new Map<SharePartition, SessionPartition>();
   let { deadlineMs } = request;
-  for (const each of session.partitions.values()) {
+  const { epoch } = session;
+  for (const each of [...session.partitions.values()]) {
     try {
       const topic = readableTopic(each, context, broker);
       if (maxRecords <= 0 || maxBytes <= 0) continue;
@@ -150,6 +156,10 @@ async function fetchAll(
       // Respond immediately so that the client can find the new leader. Other errors tend to persist, so responding
       // early to those would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
+      if (fetched.size % ERRORS_PER_TURN !== 0) continue;
+      await broker.scheduler.slices().pause();
+      // Leave the remaining partitions to the next fetch if the session has moved on in the meantime.
+      if (!session.isOpen || session.epoch !== epoch) return fetched;
     }
   }
   if (wanted.size === 0) return fetched;
@@ -200,7 +210,7 @@ async function fetchAll(
 
 /**
  * Builds the ShareFetch response.
- * @param fetched the fetch results, or undefined if the request did not fetch any records
+ * @param fetched the fetch results, which this function consumes, or undefined if the request did not fetch any records
  */
 function responseOf(
   session: ShareSession,
@@ -210,19 +220,20 @@ function responseOf(
   broker: BrokerContext,
 ): HandlerResponse {
   const responses = new Map<string, readonly [topicId: string, response: PartitionResponse]>();
+  const respond = (key: string, each: SessionPartition, found: Acquisition | KafkaError | undefined): void => {
+    each.mustRespond = found instanceof KafkaError;
+    const response: PartitionResponse = { partitionIndex: each.partition, records: EMPTY };
+    if (found instanceof KafkaError) Object.assign(response, errorFields(found, each, broker));
+    else if (found !== undefined) Object.assign(response, { records: found.records, acquiredRecords: found.acquired });
+    responses.set(key, [each.topicId, response]);
+  };
   if (fetched !== undefined) {
-    // Also include fetched partitions that are no longer in the session, because a later request may have removed a
-    // partition after its records were acquired.
-    for (const each of new Set([...session.partitions.values(), ...fetched.keys()])) {
+    for (const [key, each] of session.partitions) {
       const found = fetched.get(each);
-      if (found === undefined && !each.mustRespond) continue;
-      each.mustRespond = found instanceof KafkaError;
-      const fields =
-        found === undefined || found instanceof KafkaError
-          ? { records: EMPTY, ...errorFields(found, each, broker) }
-          : { records: found.records, acquiredRecords: found.acquired };
-      responses.set(partitionKey(each), [each.topicId, { partitionIndex: each.partition, ...fields }]);
+      if (fetched.delete(each) || each.mustRespond) respond(key, each, found);
     }
+    // A later request may have removed a partition from the session after its records were acquired.
+    for (const [each, found] of fetched) respond(partitionKey(each), each, found);
   }
   for (const each of acknowledged) {
     const { topicId, partition, error } = each;
@@ -230,9 +241,8 @@ function responseOf(
     const fields = { acknowledgeErrorCode: error?.errorCode ?? 0, acknowledgeErrorMessage: error?.message ?? null };
     responses.set(partitionKey(each), [topicId, Object.assign(response, fields)]);
   }
-  const moved = [...responses.values()].flatMap(([, response]) =>
-    response.currentLeader === undefined ? [] : [response],
-  );
+  const moved: PartitionResponse[] = [];
+  for (const each of responses.values()) if (each[1].currentLeader !== undefined) moved.push(each[1]);
   return {
     acquisitionLockTimeoutMs: broker.shares.settingsOf(session.groupId).lockDurationMs,
     responses: byTopicId(responses.values()),

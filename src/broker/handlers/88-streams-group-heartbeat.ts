@@ -4,13 +4,12 @@
  */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../protocol/schema/88-streams-group-heartbeat.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
 import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
 import { checkedTopics } from '../coordinator/group/streams/topology.ts';
-import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
+import { checkSubscriptionAccess, mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
@@ -27,9 +26,8 @@ export const streamsGroupHeartbeat = handler({
   async handle(request, context, broker) {
     checkStreamsProtocol(broker);
     const topics = request.topology === null ? [] : checkedTopics(request.topology);
-    if (!topics.every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
-      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
-    }
+    const checking = checkSubscriptionAccess(broker, context, topics);
+    if (checking !== undefined) await checking;
     const outcome = await broker.groups.streamsHeartbeat(
       request,
       {

@@ -13,7 +13,7 @@ import { FairPool } from '../../common/collections/fair-pool.ts';
  * any number of nonexistent partitions. The per-session limit is higher than the number of partitions that any broker
  * would lead.
  */
-const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
+export const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
 export interface SessionPartition extends PartitionId {
   /**

@@ -4,6 +4,8 @@ import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/sch
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
 import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import * as api from '../../support/apis.ts';
 import { isLong } from '../../support/long.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -34,6 +36,33 @@ describe(`with ${PARTS} entries in a request`, () => {
     const topics = numbers.map((i) => ({ name: String(i) }));
     const { responses } = await client.request([deleteTopicsRequest, deleteTopicsResponse], 6, { topics });
     expect(responses).toHaveLength(PARTS);
+  });
+
+  it('heartbeats are rejected if the client may not describe the last of their topics', async () => {
+    const samsa = await startTestBroker({ ...withoutRights, 'allow.everyone.if.no.acl.found': 'true' });
+    const client = await samsa.connect();
+    // Retry topics need an ACL even in this mode.
+    const subscribedTopicNames = [...numbers.slice(0, 4000).map(String), 'samsa.retry.payments'];
+    const join = { groupId: 'g', memberId: 'm', memberEpoch: 0, subscribedTopicNames };
+    const share = await client.request(SHARE_GROUP_HEARTBEAT, 1, join);
+    const consumer = await client.request(CONSUMER_GROUP_HEARTBEAT, 1, join);
+    expect([share.errorCode, consumer.errorCode]).toEqual(Array(2).fill(ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+  });
+
+  it.each([
+    ['share', SHARE_GROUP_HEARTBEAT],
+    ['consumer', CONSUMER_GROUP_HEARTBEAT],
+  ] as const)('a %s group cannot subscribe to ever more missing topics', { tags: 'long' }, async (_, heartbeat) => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.findCoordinator, 4, { coordinatorKeys: ['g'] });
+    const join = async (memberId: string, count: number) => {
+      const subscribedTopicNames = numbers.slice(0, count).map((i) => `${memberId}${i}`);
+      const fields = { groupId: 'g', memberId, rebalanceTimeoutMs: 1000, topicPartitions: [], subscribedTopicNames };
+      return (await client.request(heartbeat as typeof CONSUMER_GROUP_HEARTBEAT, 1, fields)).errorCode;
+    };
+    await expect.poll(() => join('a', 1), { timeout: 30_000 }).toBe(ErrorCode.NONE);
+    const codes = [await join('a', 25_000), await join('b', 25_000), await join('c', 1), await join('b', 25_000)];
+    expect(codes).toEqual([ErrorCode.NONE, ErrorCode.NONE, ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.NONE]);
   });
 
   it('OffsetCommit responds even if the partitions are unknown', { tags: 'both' }, async () => {

@@ -121,6 +121,26 @@ describe('share sessions', () => {
       expect((await a.fetch()).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
     }));
 
+  it('report thousands of unknown partitions together with the records of a valid one', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(1);
+      const partitions = Array.from({ length: 2500 }, (_, i) => ({ partitionIndex: 2499 - i }));
+      const found = partitionsOf(
+        await (await scene.member()).fetch({ topics: [{ topicId: scene.topicId, partitions }] }),
+      );
+      expect(found.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)).toHaveLength(2499);
+      expect(found.at(-1)?.acquiredRecords).toMatchObject([{ firstOffset: 0, lastOffset: 0 }]);
+    }));
+
+  it('reject acknowledgements for more partitions than they can have', () =>
+    Scene.of({}, async (scene) => {
+      const member = await scene.member();
+      await member.fetch();
+      const partitions = Array.from({ length: 20_001 }, (_, partitionIndex) => ({ partitionIndex }));
+      const { errorCode } = await member.acknowledge({}, { topics: [{ topicId: ZERO_UUID, partitions }] });
+      expect(errorCode).toBe(ErrorCode.SHARE_SESSION_LIMIT_REACHED);
+    }));
+
   it('are notified immediately when their topic is deleted', () =>
     Scene.of({}, async (scene) => {
       const waiting = (await scene.member()).fetch(LONG);

@@ -11,7 +11,7 @@ import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ANONYMOUS, principalName } from '../../../common/security/principal.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
-import type { ControllerContext } from '../context.ts';
+import type { BrokerContext, ControllerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
 /**
@@ -35,6 +35,8 @@ export function isOnlyForNodes(access: Access): boolean {
 
 /** The maximum number of authorization decisions that the audit log records per request. */
 const MAX_DECISIONS = 20;
+/** Not below `SMALL_REQUEST_ELEMENTS`, because only larger requests hold back the next one on their connection. */
+const TOPICS_PER_TURN = 2_000;
 
 interface Guarded {
   readonly authorizer: Authorizer | null;
@@ -137,6 +139,27 @@ export function checkTransactionalIdAccess(
 /** @throws TOPIC_AUTHORIZATION_FAILED */
 export function checkTopicAccess(broker: Guarded, context: RequestContext, operation: number, topic: string): void {
   if (!mayDoToTopic(broker, context, operation, topic)) throw topicForbidden(topic);
+}
+
+/**
+ * Checks that a group member may describe all of its topics. A long list is checked over several event loop turns, and
+ * only then is a promise returned, so that ordinary heartbeats are still handled synchronously and in order.
+ * @throws TOPIC_AUTHORIZATION_FAILED
+ */
+export function checkSubscriptionAccess(
+  broker: Guarded & Pick<BrokerContext, 'scheduler'>,
+  context: RequestContext,
+  topics: readonly string[] | null,
+  from = 0,
+): Promise<void> | undefined {
+  if (topics === null || broker.authorizer === null) return undefined;
+  const end = from + TOPICS_PER_TURN;
+  if (!topics.slice(from, end).every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+  }
+  if (end >= topics.length) return undefined;
+  const nextTurn = broker.scheduler.slices().pause();
+  return nextTurn.then(() => checkSubscriptionAccess(broker, context, topics, end));
 }
 
 /** Whether a client may get a producer ID for idempotent writes. WRITE permission on any one topic is sufficient. */

@@ -6,7 +6,7 @@ import { type PartitionId, partitionKey, partitionName } from '../../../../proto
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
-import type { ShareMember } from '../../share/share-sessions.ts';
+import { MAX_PARTITIONS, type ShareMember } from '../../share/share-sessions.ts';
 import { checkTopicAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
@@ -49,12 +49,18 @@ export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerCont
   return { groupId, memberId };
 }
 
-/** Removes duplicates from the requested partitions. As in Kafka, the last entry for a partition takes precedence. */
+/**
+ * Removes duplicates from the requested partitions. As in Kafka, the last entry for a partition takes precedence.
+ * @throws SHARE_SESSION_LIMIT_REACHED if there are more than a session can have
+ */
 export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
   const requested = new Map<string, RequestedPartition>();
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions) {
       requested.set(partitionKey({ topicId, partition }), { topicId, partition, batches });
+      if (requested.size <= MAX_PARTITIONS.ofSession) continue;
+      const message = `a share request is limited to ${MAX_PARTITIONS.ofSession} partitions`;
+      throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
     }
   }
   return [...requested.values()];

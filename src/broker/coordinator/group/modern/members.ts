@@ -3,6 +3,7 @@
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
+import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
 import type { StateLedger } from '../../runtime/state-budget.ts';
 import type { OwnedPartitions, ReportedPartitions } from './current-assignment.ts';
@@ -127,6 +128,35 @@ export function checkBudget<M extends ModernMember>(
   const bytes = groupBytes + idBytes + heapBytes(subscription);
   if (!isKnown && replaced === null) ledger.check(bytes, 'new', 'GROUP_MAX_SIZE_REACHED');
   else ledger.check(bytes - heapBytes(member.subscription), 'growth', 'GROUP_MAX_SIZE_REACHED');
+}
+
+/** Every change to a group visits all of its subscriptions in one step, and names of missing topics cost a client nothing. */
+const MAX_MISSING_TOPICS = 50_000;
+
+/**
+ * Limits how many nonexistent topics the subscriptions of a group name. Members that share one list count once.
+ * @throws GROUP_MAX_SIZE_REACHED
+ */
+export function checkMissingTopics<
+  M extends ModernMember & { subscription: { subscribedTopicNames: readonly string[] } },
+>(
+  { topicsByName }: MetadataImage,
+  group: ModernGroup<M>,
+  { member, replaced }: Sender<M>,
+  { subscribedTopicNames: names }: M['subscription'],
+): void {
+  if (names === member.subscription.subscribedTopicNames) return;
+  const missingIn = (list: readonly string[]) => list.reduce((sum, name) => sum + (topicsByName.has(name) ? 0 : 1), 0);
+  let missing = missingIn(names);
+  if (missing === 0) return;
+  const lists = new Set<readonly string[]>();
+  for (const { memberId, subscription } of group.members.values()) {
+    if (memberId !== member.memberId && memberId !== replaced?.memberId) lists.add(subscription.subscribedTopicNames);
+  }
+  for (const list of lists) missing += missingIn(list);
+  if (missing <= MAX_MISSING_TOPICS) return;
+  const message = `the members of a group can subscribe to at most ${MAX_MISSING_TOPICS} topics that do not exist`;
+  throw new KafkaError('GROUP_MAX_SIZE_REACHED', message);
 }
 
 /** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */

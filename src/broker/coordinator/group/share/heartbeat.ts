@@ -10,7 +10,14 @@ import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { areSamePartitions, type CurrentAssignment } from '../modern/current-assignment.ts';
-import { checkBudget, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
+import {
+  checkBudget,
+  checkMissingTopics,
+  checkNotEmpty,
+  checkSize,
+  invalidRequest,
+  senderOf,
+} from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
 import { type Assigning, type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
@@ -87,6 +94,7 @@ export function shareHeartbeat(
   const { member: before } = sender;
   const member = { ...before, subscription: updatedSubscription(before, request, client) };
   const { subscription } = member;
+  checkMissingTopics(state.image(), group, sender, subscription);
   checkBudget(state.ledger, group, sender, subscription);
   if (subscription !== before.subscription) records.push(subscriptionRecord(groupId, memberId, subscription));
   const hasNewTopics = !isDeepStrictEqual(subscription.subscribedTopicNames, before.subscription.subscribedTopicNames);
@@ -205,7 +213,12 @@ function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<st
 }
 
 function topicIdsOf({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
-  return new Set([...names].flatMap((name) => topicsByName.get(name)?.id ?? []));
+  const topicIds = new Set<string>();
+  for (const name of names) {
+    const topic = topicsByName.get(name);
+    if (topic !== undefined) topicIds.add(topic.id);
+  }
+  return topicIds;
 }
 
 /** Whether the assigned partitions of these topics differ from the initialized partitions. */
