@@ -13,7 +13,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { DeadLetterBudget } from '../share/dead-letter-budget.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
-import { type SharePorts, ShareStats, STATE_BYTES_PER_RUN } from '../share/share-ports.ts';
+import { ERRORS_FRACTION, type SharePorts, ShareStats, STATE_BYTES_PER_RUN } from '../share/share-ports.ts';
 
 interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;
@@ -55,6 +55,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       warn,
       stats: new ShareStats(),
       runs: new FairPool(config.samsaCoordinatorMaxStateBytes / STATE_BYTES_PER_RUN),
+      errors: new FairPool(config.samsaCoordinatorMaxStateBytes * ERRORS_FRACTION),
       turns: new TurnBudget(clock),
     },
   });

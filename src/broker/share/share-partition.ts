@@ -5,6 +5,7 @@
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { retryTopicOf } from '../../../protocol/scheduling.ts';
+import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { redeliveryDelayMs, type ShareGroupSettings } from '../config/share-group-config.ts';
 import { type SharePartitionKey, UNINITIALIZED } from '../coordinator/share/persister.ts';
@@ -24,6 +25,9 @@ const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 /** The runs that a window may have without a charge, so that it makes progress when `SharePorts.runs` is full. */
 const FREE_RUNS = 16;
+/** The memory that a buffer takes beyond its contents. */
+const ERROR_OVERHEAD_BYTES = 200;
+const OMITTED_ERROR = Buffer.from('the error message was not kept, because too many dead letters were waiting');
 const COMPLETING: readonly number[] = [AcknowledgeType.ACCEPT, AcknowledgeType.REJECT, AcknowledgeType.GAP];
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
@@ -70,6 +74,9 @@ export class SharePartition {
   #timerMs = NEVER;
   #wakeUps = 0;
   #chargedRuns = 0;
+  #chargedErrorBytes = 0;
+  /** What `#archive` holds. It stays charged even if the window drops these runs. */
+  #inArchive = { runs: 0, errorBytes: 0 };
 
   /** @param onClosed called once, when the share partition has failed or is no longer needed */
   constructor(group: ShareGroup, partition: Partition, ports: SharePorts, onClosed: () => void) {
@@ -232,9 +239,14 @@ export class SharePartition {
   }
 
   #charge(): void {
-    const runs = this.#failure === undefined ? Math.max(0, this.#window.runs.length - FREE_RUNS) : 0;
+    const isOpen = this.#failure === undefined;
+    const runs = isOpen ? Math.max(0, Math.max(this.#window.runs.length, this.#inArchive.runs) - FREE_RUNS) : 0;
     this.#ports.runs.take(this.group.owner, runs - this.#chargedRuns);
     this.#chargedRuns = runs;
+    const errorBytes = isOpen ? Math.max(errorBytesOf(this.#window.runs), this.#inArchive.errorBytes) : 0;
+    if (errorBytes === this.#chargedErrorBytes) return;
+    this.#ports.errors.take(this.group.owner, errorBytes - this.#chargedErrorBytes);
+    this.#chargedErrorBytes = errorBytes;
   }
 
   #inTurn(step: () => void): void {
@@ -336,6 +348,7 @@ export class SharePartition {
     const forOldest = (isCompleted ? first.firstOffset : lastOffset) <= startOffset;
     const spareRuns = Math.max(this.#ports.runs.available(this.group.owner), Number(forOldest));
     const maxRuns = Math.max(this.#window.runs.length, FREE_RUNS) + spareRuns;
+    const failing = failingWithin(this.#ports.errors.available(this.group.owner));
     const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
@@ -426,6 +439,7 @@ export class SharePartition {
     const { group, partition } = this;
     const window = this.#window;
     this.#archiving = archiving;
+    this.#inArchive = { runs: runs.length, errorBytes: errorBytesOf(runs) };
     try {
       await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal });
     } catch (thrown) {
@@ -436,6 +450,7 @@ export class SharePartition {
     }
     this.#inTurn(() => {
       this.#archiving = undefined;
+      this.#inArchive = { runs: 0, errorBytes: 0 };
       if (window === this.#window)
         this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
       this.#changed();
@@ -531,9 +546,28 @@ export class SharePartition {
 }
 
 /**
- * Sets the next state of records that were released or rejected. The error is kept only for records that will be
- * dead-lettered.
+ * Returns a function that sets the next state of records that were released or rejected. It keeps the error only for
+ * records that will be dead-lettered, and only up to `roomBytes` in all. Runs that were given one error share its copy.
  */
-function failing(run: Run, nextState: number, error: Buffer | undefined): Run {
-  return { ...run, nextState, error: nextState === ARCHIVING ? error : undefined };
+function failingWithin(roomBytes: number): (run: Run, nextState: number, error: Buffer | undefined) => Run {
+  let last: { readonly error: Buffer; readonly kept: Buffer } | undefined;
+  return (run, nextState, error) => {
+    if (nextState !== ARCHIVING || error === undefined) return { ...run, nextState, error: undefined };
+    if (last?.error !== error) {
+      roomBytes -= error.length + ERROR_OVERHEAD_BYTES;
+      last = { error, kept: roomBytes < 0 ? OMITTED_ERROR : keptCopy(error) };
+    }
+    return { ...run, nextState, error: last.kept };
+  };
+}
+
+function errorBytesOf(runs: readonly Run[]): number {
+  let bytes = 0;
+  let last: Buffer | undefined;
+  for (const { error } of runs) {
+    if (error === undefined || error === last || error === OMITTED_ERROR) continue;
+    bytes += error.length + ERROR_OVERHEAD_BYTES;
+    last = error;
+  }
+  return bytes;
 }

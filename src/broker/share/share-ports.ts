@@ -25,6 +25,9 @@ export interface DeadRecords {
  */
 export const STATE_BYTES_PER_RUN = 1024;
 
+/** The size of `SharePorts.errors`, as a fraction of `samsa.coordinator.max.state.bytes`. */
+export const ERRORS_FRACTION = 1 / 8;
+
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
@@ -36,6 +39,8 @@ export interface SharePorts extends FetchPorts {
   readonly stats: ShareStats;
   /** The runs of all windows, apart from the first few of each, charged to their groups' owners. */
   readonly runs: FairPool;
+  /** The bytes of the error messages that wait for their dead letters, charged likewise. */
+  readonly errors: FairPool;
   /**
    * Every operation that passes over a window runs in this budget, under its group's owner. That keeps a group's
    * operations in order, and large windows from stalling the broker.

@@ -180,6 +180,27 @@ it("the pause for oversized dead letters applies to all of one user's groups, an
     expect(await groups()).toEqual(['victim', 'second']);
   }));
 
+it("error messages that wait for their letters are limited to their owner's share", () =>
+  Scene.of({ group: GROUP, broker: { 'samsa.coordinator.max.state.bytes': String(1024 ** 2) } }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    const member = await scene.member();
+    const errorMessage = '€'.repeat(1000);
+    // The second round shows that the share is free again.
+    for (const from of [0, 100]) {
+      await scene.produce(100);
+      await member.take({ maxRecords: 100 });
+      const acknowledgementBatches = Array.from({ length: 100 }, (_, at) => ({
+        ...{ firstOffset: from + at, lastOffset: from + at, acknowledgeTypes: [REJECT], errorMessage },
+      }));
+      const topics = [{ topicId: scene.topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }];
+      await member.acknowledge({}, { topics });
+      await scene.world.sleep(1000);
+      const errors = (await scene.read(DLQ)).slice(from).map(({ headers }) => `${headers.at(-1)!.value}`);
+      expect(errors).toHaveLength(100);
+      expect([errors[0], errors.at(-1)]).toEqual([errorMessage, expect.stringContaining('was not kept')]);
+    }
+  }));
+
 /** Rejects the records up to `lastOffset` with an error message, as Samsa's workers do. */
 async function rejectWith(scene: Scene, lastOffset: number, errorMessage: string): Promise<void> {
   const member = await scene.member();
