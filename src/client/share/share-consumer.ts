@@ -45,6 +45,8 @@ export interface ShareConsumerOptions {
    * prefetched.
    */
   readonly prefetch?: () => number;
+  /** Returns the most records that one fetch may ask for. Default: as many as the pending `receive` calls want. */
+  readonly maxFetchRecords?: () => number;
   /** Called when a recoverable error occurs. It may be called more than once. */
   readonly onTrouble?: (failure: unknown) => void;
 }
@@ -348,7 +350,8 @@ export class ShareConsumer {
       this.#plan();
     });
     try {
-      const maxRecords = receivers.reduce((sum, { max }) => sum + max, 0);
+      const wanted = receivers.reduce((sum, { max }) => sum + max, 0);
+      const maxRecords = Math.min(wanted, this.#options.maxFetchRecords?.() ?? wanted);
       const prefetch = leader.streak >= BACKLOG_FETCHES ? (this.#options.prefetch?.() ?? 0) : 0;
       const { deliveries, isEmpty, errors } = await session.fetch(
         leader.partitions,

@@ -6,6 +6,7 @@ import {
   shareGroupDescribeRequest,
   shareGroupDescribeResponse,
 } from '../../../protocol/schema/77-share-group-describe.ts';
+import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import { Admission } from '../../../src/services/http/server/admission.ts';
 import { cli } from '../../cli/commands/support.ts';
@@ -39,6 +40,14 @@ const receive = async (query = '') => (await post(`receive${query}`)).body.messa
 const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
+
+test('a fetch asks for a limited number of records, however many its requests want', async () => {
+  const fetch = vi.spyOn(ShareSession.prototype, 'fetch');
+  onTestFinished(() => fetch.mockRestore());
+  await add('a');
+  await settle((await awaitMessages(10_000))[0]);
+  expect(Math.max(...fetch.mock.calls.map(([, maxRecords]) => maxRecords))).toBeLessThanOrEqual(8192);
+});
 
 test('deleting a queue removes the queue settings but keeps the other configs of its share group', async () => {
   const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;

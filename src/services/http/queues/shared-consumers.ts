@@ -20,6 +20,8 @@ const IDLE_MS = 10_000;
 const MAX_CONSUMERS = 1000;
 /** More than a lock takes. It limits a client to about 10,000, because they can all be lost in one step. */
 const LOCK_BYTES = 5000;
+/** How many records a fetch may ask for. Each gets a lock before it is charged, so the consumers share `ofAll`. */
+const FETCH_RECORDS = { min: 100, max: 8192, ofAll: 32_768 };
 /** What a consumer keeps for each partition of its topics, whose leaders it also looks up every two seconds. */
 const PARTITION_BYTES = 1024;
 const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
@@ -132,7 +134,7 @@ export class SharedConsumers {
     const partitions = holdPartitions(subscription, newMemory());
     const client = newClient();
     const kept = {
-      consumer: new ShareConsumer(client.cluster, subscription),
+      consumer: new ShareConsumer(client.cluster, { ...subscription, maxFetchRecords: this.#maxFetchRecords }),
       client,
       holder,
       memory: newMemory(),
@@ -144,6 +146,9 @@ export class SharedConsumers {
     this.#kept.set(key, kept);
     return kept;
   }
+
+  readonly #maxFetchRecords = (): number =>
+    Math.max(FETCH_RECORDS.min, Math.min(FETCH_RECORDS.max, Math.floor(FETCH_RECORDS.ofAll / this.#kept.size)));
 
   #close(key: string, kept: Kept): void {
     if (this.#kept.get(key) !== kept) return;
