@@ -34,7 +34,7 @@ export async function showDeadLetters(
   if (output.isJson) return output.json(letters);
   const rows = letters.map(({ id, deadLetteredAt, deliveryCount, value, error }) => ({
     id,
-    time: new Date(deadLetteredAt).toISOString(),
+    time: new Date(deadLetteredAt).toJSON(),
     attempts: deliveryCount,
     value: value?.slice(0, PREVIEW_LENGTH) ?? null,
     error,
