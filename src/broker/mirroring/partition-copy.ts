@@ -24,6 +24,8 @@ export interface SourceLeader {
 }
 
 const SMALL_APPEND_BYTES = 64 * 1024;
+/** Each segment needs a snapshot of all producers, which has about 100 KB for this many. */
+const PRODUCERS_PER_PAUSE = 2000;
 
 /** The data for one partition in a Fetch response from the source cluster. */
 export interface Fetched {
@@ -186,11 +188,7 @@ export class PartitionCopy {
     const offset = endOffset < gapEnd ? await this.#abortInGap(endOffset, gapEnd) : endOffset;
     for (const append of mirrorAppends(batches, offset, nextOffset)) {
       if (!this.isCurrent) return;
-      const { segmentCount } = partition.log;
-      await this.append(append.records);
-      // The source can also force new segments with its timestamps and `segment.ms`.
-      const isCheapSegment = partition.log.segmentCount > segmentCount && append.records.length < SMALL_APPEND_BYTES;
-      if (isCheapSegment || append.nextOffset - append.baseOffset > MAX_APPEND_OFFSETS / 4) await this.#paceSegment();
+      await this.#append(append.records, append.nextOffset - append.baseOffset);
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
@@ -198,11 +196,19 @@ export class PartitionCopy {
     this.problem = null;
   }
 
-  async append(records: Buffer): Promise<void> {
+  async #append(records: Buffer, offsetCount: number): Promise<void> {
     if (!this.isCurrent) return;
+    const { segmentCount } = this.partition.log;
     await new Promise((appended, refused) =>
       this.partition.startMirrorOperation('append', records, { appended, refused }),
     );
+    // The source can also force new segments with its timestamps and `segment.ms`.
+    const { log } = this.partition;
+    const hasRolled = log.segmentCount > segmentCount;
+    if ((hasRolled && records.length < SMALL_APPEND_BYTES) || offsetCount > MAX_APPEND_OFFSETS / 4)
+      await this.#paceSegment();
+    const pauses = hasRolled ? Math.floor(log.producers.size / PRODUCERS_PER_PAUSE) : 0;
+    for (let paused = 0; paused < pauses && this.isCurrent; paused++) await this.#paceSegment();
   }
 
   /** Stores a gap before the log is extended past it, after which it could no longer be detected. */
@@ -232,9 +238,9 @@ export class PartitionCopy {
     const slices = this.#scheduler.slices().begin();
     let offset = from;
     while (offset < end && this.isCurrent) {
-      const markers = abortMarkers(log.producers.ongoing(), offset, this.#clock.now(), end - offset);
+      const markers = abortMarkers(log.producers, offset, this.#clock.now(), end - offset);
       if (markers.length === 0) break;
-      await this.append(Buffer.concat(markers));
+      await this.#append(Buffer.concat(markers), markers.length);
       offset += markers.length;
       if (slices.isOver) await slices.pause();
     }

@@ -43,6 +43,8 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { InlineExecutor, runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
+import { formatManifest, keyOf } from '../../../src/common/storage/manifest.ts';
+import { bytesSource } from '../../../src/common/storage/store.ts';
 import * as api from '../../support/apis.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import { AUTHORIZER, Sites, signal } from './sites.ts';
@@ -941,4 +943,40 @@ it("a source's names cannot make the status of mirrors too large to send", async
   await world.mirror(old, fresh);
   await world.run(8000);
   expect((await world.finish(describeMirror(fresh.cluster, 'old'))).problems[0]).toContain('0\x01');
+});
+
+it('a mirror creates segments more slowly if each needs a snapshot of many producers', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: 'a', partition: 0 };
+  await world.finish(ensureTopic(old.cluster, { name: 'a', configs: { 'segment.ms': '1' } }));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const { log } = world.nodes[1]!.broker.replicas.get(place);
+  vi.spyOn(log.producers, 'size', 'get').mockReturnValue(290_000);
+  const producer = new Producer(old.cluster);
+  for (let sent = 0; sent < 10; sent++) {
+    await world.finish(producer.send('a', [{ value: randomBytes(70_000) }]));
+    await world.run(1000);
+  }
+  expect(log.segmentCount).toBeLessThanOrEqual(2);
+  await world.until('all is copied', () => log.logEndOffset === 10, 300_000);
+});
+
+it('a restore from tiered storage warns if leaders have uploaded different histories', async () => {
+  const world = new Sites(1);
+  const empty = Buffer.alloc(0);
+  const indexes = { offset: empty, timestamp: empty, producerSnapshot: empty, leaderEpoch: empty, transaction: null };
+  const warningsAfter = async (leaderEpoch: number, startOffset: number, endOffset: number) => {
+    const segment = {
+      ...{ topic: 'a', topicId: 'A'.repeat(22), partition: 0, id: `${leaderEpoch}`.repeat(22), startOffset, endOffset },
+      ...{ maxTimestampMs: 0, brokerId: 1, eventTimestampMs: 0, txnIndexEmpty: true },
+      leaderEpochs: [{ leaderEpoch, offset: startOffset }],
+    };
+    await world.finish(world.bucket.put(keyOf(segment, 'log'), bytesSource(Buffer.alloc(1))));
+    const manifest = bytesSource(formatManifest(segment, 1, indexes));
+    await world.finish(world.bucket.put(keyOf(segment, 'rsm-manifest'), manifest));
+    return (await world.finish(tierSource(world.bucket, signal))).topics[0]!.warnings;
+  };
+  expect([await warningsAfter(0, 0, 99), await warningsAfter(1, 100, 199)]).toEqual([[], []]);
+  expect(await warningsAfter(2, 150, 219)).toEqual([expect.stringContaining('several histories of a-0')]);
 });

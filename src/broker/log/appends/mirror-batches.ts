@@ -11,10 +11,12 @@ import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';
-import type { ProducerEntry } from './producer-entry.ts';
+import type { ProducerState } from './producer-state.ts';
 
 /** Building this many markers takes about 5 ms, and a source can leave 300,000 transactions open. */
-const MAX_MARKERS = 500;
+const MARKERS_PER_STEP = 500;
+/** Each append may start a segment, which needs a snapshot of all producers. */
+const MAX_STEPS = 50;
 
 /**
  * Returns the batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no
@@ -29,7 +31,7 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     // The mirror has already been promoted to a regular topic, so any open transactions belong to local producers and
     // must not be aborted.
     if (mirror === null) return [];
-    if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers.ongoing(), nextOffset, nowMs)));
+    if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers, nextOffset, nowMs)));
     throw new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} has not seen the promotion of its topic yet`);
   }
   if (mirror === null || mirror.isStopping) {
@@ -69,17 +71,18 @@ export function adoptBatch(batch: BatchView, leaderEpoch: number, known: KnownPr
 
 /**
  * Builds abort markers for the first `maxCount` of the open transactions, at consecutive offsets from `baseOffset`. It
- * builds at most `MAX_MARKERS`, so callers repeat it for the rest.
+ * builds only as many as fit in one step, so callers repeat it for the rest.
  */
 export function abortMarkers(
-  ongoing: Iterable<ProducerEntry>,
+  producers: Pick<ProducerState, 'size' | 'ongoing'>,
   baseOffset: number,
   timestamp: number,
-  maxCount = MAX_MARKERS,
+  maxCount = Number.POSITIVE_INFINITY,
 ): Buffer[] {
+  const count = Math.min(maxCount, Math.max(MARKERS_PER_STEP, producers.size / MAX_STEPS));
   const markers: Buffer[] = [];
-  for (const { producerId, producerEpoch, coordinatorEpoch } of ongoing) {
-    if (markers.length >= Math.min(maxCount, MAX_MARKERS)) break;
+  for (const { producerId, producerEpoch, coordinatorEpoch } of producers.ongoing()) {
+    if (markers.length >= count) break;
     markers.push(
       buildEndTxnMarker({
         type: 'abort',
