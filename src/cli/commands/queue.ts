@@ -1,21 +1,33 @@
 /** `samsa queue`: lists queues, and lists, retries and discards their dead letters. */
+import { KafkaError } from '../../../protocol/errors.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { count } from '../../common/collections/wording.ts';
+import { ExitCode } from '../exit-code.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 
 const PREVIEW_LENGTH = 60;
 
-export async function listQueues({ cluster, output }: Session): Promise<void> {
+/** Lists a queue that cannot be counted too, so that it does not hide the others, and then exits with an error. */
+export async function listQueues({ cluster, output, stderr }: Session): Promise<number> {
   const rows = [];
+  let exitCode: number = ExitCode.OK;
   for (const { groupId: queue, type } of await listGroups(cluster)) {
-    if (type === 'share')
+    if (type !== 'share') continue;
+    try {
       rows.push({ queue, ...(await jobCounts(cluster, queue, await topicsOfQueue(cluster, queue))) });
+    } catch (failure) {
+      if (!(failure instanceof KafkaError)) throw failure;
+      stderr.write(`samsa: cannot count the messages of queue ${queue}: ${failure.message}\n`);
+      rows.push({ queue, waiting: null, active: null, delayed: null, dead: null });
+      exitCode = ExitCode.FAILED;
+    }
   }
   output.table(rows.sort(byText('queue')), ['queue', 'waiting', 'active', 'delayed', 'dead']);
+  return exitCode;
 }
 
 export async function showDeadLetters(

@@ -2,10 +2,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import {
   shareGroupDescribeRequest,
   shareGroupDescribeResponse,
 } from '../../../protocol/schema/77-share-group-describe.ts';
+import * as jobCounts from '../../../src/client/share/job-counts.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import { Admission } from '../../../src/services/http/server/admission.ts';
@@ -46,7 +48,7 @@ test('a fetch asks for a limited number of records, however many its requests wa
   onTestFinished(() => fetch.mockRestore());
   await add('a');
   await settle((await awaitMessages(10_000))[0]);
-  expect(Math.max(...fetch.mock.calls.map(([, maxRecords]) => maxRecords))).toBeLessThanOrEqual(8192);
+  expect(Math.max(...fetch.mock.calls.map(([, maxRecords]) => maxRecords))).toBeLessThanOrEqual(4096);
 });
 
 test('deleting a queue removes the queue settings but keeps the other configs of its share group', async () => {
@@ -226,6 +228,13 @@ describe('queue state', () => {
     expect(await samsa('dead-letters', 'jobs')).toMatch(/\n0:1 .* busy\n$/);
     expect(await samsa('discard', 'jobs', '--all')).toBe('1 dead letter discarded\n');
     expect(await samsa('list')).toMatch(/\njobs +0 +1 +0 +0\n$/);
+    const denied = new KafkaError('GROUP_AUTHORIZATION_FAILED', 'denied');
+    const counts = vi.spyOn(jobCounts, 'jobCounts').mockRejectedValueOnce(denied);
+    onTestFinished(() => counts.mockRestore());
+    expect(await cli(broker.port, ['queue', 'list'])).toMatchObject({
+      stdout: expect.stringMatching(/\njobs +- +- +- +-\n$/),
+      stderr: 'samsa: cannot count the messages of queue jobs: denied\n',
+    });
   });
 });
 

@@ -21,7 +21,7 @@ const MAX_CONSUMERS = 1000;
 /** More than a lock takes. It limits a client to about 10,000, because they can all be lost in one step. */
 const LOCK_BYTES = 5000;
 /** How many records a fetch may ask for. Each gets a lock before it is charged, so the consumers share `ofAll`. */
-const FETCH_RECORDS = { min: 100, max: 8192, ofAll: 32_768 };
+const FETCH_RECORDS = { min: 100, max: 4096, ofAll: 16_384 };
 /** What a consumer keeps for each partition of its topics, whose leaders it also looks up every two seconds. */
 const PARTITION_BYTES = 1024;
 const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
