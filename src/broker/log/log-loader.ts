@@ -150,7 +150,7 @@ class LogLoader {
       // It may also mean that the log was not open at that shutdown, so that its index files may be stale.
       if (cleanEnd !== undefined && cleanEnd === (this.#options.recoveryPoint ?? cleanEnd)) {
         logEndOffset = cleanEnd;
-        await this.#loadProducers(logEndOffset, true);
+        await this.#loadProducers(logEndOffset);
       } else if (cleanEnd !== undefined) {
         // Only the last segment is in doubt. Recovering the others would mistake a gap between them for damage.
         logEndOffset = await this.#recover(this.#segments.last()![0]);
@@ -262,9 +262,7 @@ class LogLoader {
       if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
         this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
       }
-      // After a crash, the indexes of an unflushed segment are rebuilt anyway.
-      const isIndexed = flushedBytes > 0 || this.#options.wasCleanlyClosed === true;
-      if (segment !== undefined && isIndexed) this.#checkTransactionIndex(segment, transactionChecksum);
+      if (segment !== undefined) this.#checkTransactionIndex(segment, transactionChecksum, flushedBytes);
       const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
       if (isHead && this.#options.config.tiering !== null) await this.#recordLostHead(baseOffset);
       else if (segment === undefined && next === undefined) this.#lacksLastSegment = true;
@@ -279,9 +277,11 @@ class LogLoader {
   }
 
   /** Has the indexes rebuilt if the `.txnindex` is not the listed one, since it would expose aborted records. */
-  #checkTransactionIndex(segment: Segment, listed: number | undefined): void {
+  #checkTransactionIndex(segment: Segment, listed: number | undefined, flushedBytes: number): void {
     if (listed === undefined || listed === segment.transactionChecksum || !this.#indexed.delete(segment.baseOffset))
       return;
+    // After a crash, an unflushed segment's index may simply be newer than the manifest.
+    if (flushedBytes === 0 && this.#options.wasCleanlyClosed !== true) return;
     const path = segment.path('.txnindex');
     this.#logger.warn({ path }, 'a transaction index is missing or has changed; rebuilding the indexes from the log');
   }
@@ -372,7 +372,7 @@ class LogLoader {
   /** The first offset of the transactions that are open at `offset`, or `offset` if there are none. */
   async #undecidedAt(offset: number): Promise<number> {
     const producers = new ProducerState(this.#options.topicPartition);
-    await this.#loadProducers(offset, false, producers).catch((error: unknown) => {
+    await this.#loadProducers(offset, producers).catch((error: unknown) => {
       // Further corruption before the hole stops readers by itself.
       if (!(error instanceof KafkaError)) throw error;
     });
@@ -487,7 +487,7 @@ class LogLoader {
     }
     const hasRemoteRecords = offset > this.#logStartOffset;
     await this.#removeSnapshotsWhere((at) => !hasRemoteRecords || at !== offset);
-    if (hasRemoteRecords) await this.#loadProducers(offset, false);
+    if (hasRemoteRecords) await this.#loadProducers(offset);
     else this.#producers.reset(offset);
     return offset;
   }
@@ -551,7 +551,7 @@ class LogLoader {
     if (totalBytes > 0) {
       this.#logger.debug({ recoveryPoint, segments: unflushed.length, bytes: totalBytes }, 'checking the log');
     }
-    await this.#loadProducers(firstBase, false);
+    await this.#loadProducers(firstBase);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
@@ -667,7 +667,7 @@ class LogLoader {
   }
 
   /** Loads the producer state at `offset` from the latest valid snapshot and the batches after it. */
-  async #loadProducers(offset: number, wasCleanlyClosed: boolean, producers = this.#producers): Promise<void> {
+  async #loadProducers(offset: number, producers = this.#producers): Promise<void> {
     const { producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     await rebuildProducers({
       producers,
@@ -676,8 +676,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       logStartOffset: this.#start,
       offset,
-      // As in Kafka, if a cleanly closed log has no producer snapshot, assume that it never had idempotent producers.
-      mayHaveNone: wasCleanlyClosed,
+      localStart: this.#manifest?.facts,
       nowMs: expiryNow(this.#options),
       producerIdExpirationMs,
       logger: this.#logger,

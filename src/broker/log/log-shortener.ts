@@ -3,7 +3,7 @@
  * operations run in the log's queue, with exclusive access to the log.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { ProducerState } from './appends/producer-state.ts';
+import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import type { LogConfig } from './log-config.ts';
 import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
@@ -97,6 +97,7 @@ export class LogShortener {
       await removed;
     });
     await log.activate();
+    if (await this.noteLocalStart()) await log.saveManifest();
   }
 
   #logRestart(offset: number): void {
@@ -154,7 +155,7 @@ export class LogShortener {
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
   producersAt(offset: number, producers: ProducerState): Promise<void> {
     const { logger, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
-    const { storage, segments, snapshots, logStartOffset } = this.#log;
+    const { storage, segments, snapshots, logStartOffset, localStart } = this.#log;
     return rebuildProducers({
       producers,
       storage,
@@ -164,9 +165,22 @@ export class LogShortener {
       offset,
       producerIdExpirationMs,
       logger,
-      mayHaveNone: false,
+      localStart,
       nowMs: expiryNow(this.#options),
     });
+  }
+
+  /**
+   * See `LogState.noteLocalStart`. Does nothing unless the records below `offset` are in remote storage.
+   * @param offset the base offset of the segment that is, or is about to be, the first local one. Its snapshot must
+   * not be in the middle of being written.
+   */
+  async noteLocalStart(offset = this.#log.localStartOffset): Promise<boolean> {
+    const log = this.#log;
+    if (offset <= log.logStartOffset || log.config.tiering === null) return false;
+    const producers = new ProducerState(this.#options.topicPartition);
+    await this.producersAt(offset, producers);
+    return log.noteLocalStart(producers);
   }
 
   // Log start offset and retention
@@ -229,6 +243,7 @@ export class LogShortener {
       for (const segment of deletable) await segment.sync();
       await log.storage.fs.syncDirectory(log.storage.directory);
     }
+    await this.noteLocalStart(keptOffset);
     await log.saveManifest(deletable);
     await log.holes.startAt(log.logStartOffset);
     await log.removeSegments(deletable);

@@ -22,7 +22,7 @@ import type { LoadedLog } from './log-loader.ts';
 import type { LogOptions } from './log-options.ts';
 import { PartitionMetadataFile } from './partition-metadata-file.ts';
 import type { Holes } from './recovery/holes.ts';
-import type { LogFacts, Manifest } from './recovery/manifest.ts';
+import type { LocalStartFacts, LogFacts, Manifest } from './recovery/manifest.ts';
 import { Segment } from './segments/segment.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
@@ -52,6 +52,7 @@ export class LogState {
   #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
   #lastFlushMs: number;
   #mayHaveGaps: boolean;
+  #localStart: LocalStartFacts | undefined;
   #life: Life = 'open';
   #hasFailedAlone = false;
   readonly #options: LogOptions;
@@ -107,6 +108,7 @@ export class LogState {
     this.#lastFlushMs = options.clock.now();
     this.holes = loaded.holes;
     this.#manifest = loaded.manifest;
+    this.#localStart = loaded.manifest?.facts;
     this.hasLostRecords = loaded.hasLostRecords;
     this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
     this.tail = new TailCache(options.tailBudget ?? new TailBudget());
@@ -172,6 +174,28 @@ export class LogState {
 
   // The manifest
 
+  get localStart(): LocalStartFacts | undefined {
+    return this.#localStart;
+  }
+
+  /**
+   * Notes the open transactions of `producers`, for the manifest to store while the first local segment starts at their
+   * end offset. Returns whether the manifest needs to be saved because of them.
+   */
+  noteLocalStart(producers: ProducerState): boolean {
+    const open = [...producers.entries()].filter((entry) => entry.currentTransactionFirstOffset >= 0);
+    const openTransactions = open.length === 0 ? undefined : encodeProducerSnapshot(open).toString('base64');
+    const isChanged = openTransactions !== this.#localStartFacts(producers.endOffset).openTransactions;
+    this.#localStart = { localStartOffset: producers.endOffset, ...(openTransactions && { openTransactions }) };
+    return isChanged;
+  }
+
+  #localStartFacts(localStartOffset: number): LocalStartFacts {
+    const noted = this.#localStart;
+    const openTransactions = noted?.localStartOffset === localStartOffset ? noted.openTransactions : undefined;
+    return { localStartOffset, ...(openTransactions && { openTransactions }) };
+  }
+
   /**
    * Stores the log's current facts. On a full disk it withdraws the old ones instead, and returns false.
    * @param leaving the segments that the caller is about to remove
@@ -200,7 +224,9 @@ export class LogState {
       const { logStartOffset, localStartOffset, mayHaveGaps, segments } = this.#facts();
       await this.#manifest.write({
         logStartOffset: Math.min(logStartOffset, start),
-        ...(localStartOffset !== undefined && localStartOffset <= baseOffset && { localStartOffset }),
+        ...(localStartOffset !== undefined &&
+          localStartOffset <= baseOffset &&
+          this.#localStartFacts(localStartOffset)),
         mayHaveGaps,
         segments: segments.filter(([offset]) => offset < baseOffset),
       });
@@ -219,7 +245,7 @@ export class LogState {
     const first = this.#config.tiering === null ? undefined : all.find((segment) => !this.#unlisted.has(segment));
     return {
       logStartOffset: this.#logStartOffset,
-      ...(first !== undefined && { localStartOffset: first.baseOffset }),
+      ...(first !== undefined && this.#localStartFacts(first.baseOffset)),
       mayHaveGaps: this.#mayHaveGaps,
       segments,
     };

@@ -67,7 +67,8 @@ export class Log {
     // log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
     // List the segments that recovery has changed, or that no manifest protects yet.
-    if (log.hasLostRecords || log.lacksManifest) await log.saveManifest().catch(() => {});
+    const hasNewTransactions = await log.#shortener.noteLocalStart().catch(() => false);
+    if (log.hasLostRecords || log.lacksManifest || hasNewTransactions) await log.saveManifest().catch(() => {});
     return log;
   }
 

@@ -9,6 +9,7 @@ import { LogManager, type LogManagerOptions } from '../../../src/broker/log/dire
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import { type LogFault, remedyFor } from '../../../src/broker/log/recovery/decision.ts';
+import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -179,6 +180,28 @@ describe('an aborted transaction', () => {
     expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
   });
 
+  it('takes its log offline if an append finds that the transaction index is lost', async () => {
+    const { fs, open } = await aborted(1000);
+    const logs = await open();
+    await fs.remove(index(0));
+    await expect(append(logs.get(ORDERS)!, batch(['c']))).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect([logs.get(ORDERS)!.isOffline, logs.directories()[0]!.isOffline]).toEqual([true, false]);
+    await logs.close();
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
+  it('is indexed again after a crash, although the manifest does not list its segment as flushed', async () => {
+    const { fs, open } = await aborted(100);
+    await fs.remove('/a/.kafka_cleanshutdown');
+    const checkpoint = await fs.readFile('/a/recovery-point-offset-checkpoint');
+    await fs.remove('/a/recovery-point-offset-checkpoint');
+    await (await open()).get(ORDERS)!.saveManifest();
+    fs.kill();
+    await fs.writeFile('/a/recovery-point-offset-checkpoint', checkpoint);
+    await fs.remove(index(1));
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
   it('does not hang if its marker is damaged after its records were deleted', async () => {
     const { fs, open } = await aborted(1000);
     const logs = await open();
@@ -206,6 +229,52 @@ describe('an aborted transaction', () => {
     logs.get(ORDERS)!.incrementLogStartOffset(1);
     expect(advice()).not.toContain('aborted');
   });
+});
+
+describe('an open transaction', () => {
+  const snapshot = segment(7).replace('.log', '.snapshot');
+  const begin = (log: Log) => append(log, produced(7, 0, ['a'], { isTransactional: true }));
+
+  it('stays open if all producer snapshots are lost after a graceful shutdown', async () => {
+    const { fs, logs, log, open } = await threeSegments();
+    await begin(log);
+    await logs.close();
+    for (const { name } of await fs.list('/a/orders-0')) {
+      if (name.endsWith('.snapshot')) await fs.remove(`/a/orders-0/${name}`);
+    }
+    expect((await open()).get(ORDERS)!.producers.transactionFirstOffset(7)).toBe(6);
+  });
+
+  it('whose records are only in remote storage stays aborted if the producer snapshot is lost', async () => {
+    const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: 1, copyLagMs: 0, copyLagBytes: 0 };
+    const { fs, logs, log, open } = await threeSegments();
+    log.updateConfig({ ...log.config, segmentBytes: 100, tiering });
+    await begin(log);
+    await append(log, marker('abort', 7), 'coordinator');
+    log.updateHighWatermark(7);
+    log.tiered.remote = { copiedUntil: () => 7 } as unknown as RemotePart;
+    await logs.cleanup();
+    expect(log.localStartOffset).toBe(7);
+    fs.kill();
+    await fs.remove(snapshot);
+    const { tiered } = (await open({ tiering })).get(ORDERS)!;
+    expect(await tiered.abortedBetween(6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
+  });
+});
+
+it('retention keeps recent records although the time index has lost their entries', async () => {
+  const { fs, clock, logs, log, open } = await threeSegments();
+  log.updateConfig({ ...log.config, segmentBytes: 1000, indexIntervalBytes: 0 });
+  await append(log, batch(['old']));
+  await append(log, batch(['recent'], { timestamp: NOW + 1000 }));
+  await logs.close();
+  const path = segment(4).replace('.log', '.timeindex');
+  await fs.writeFile(path, (await fs.readFile(path)).subarray(0, 12));
+  await clock.advance(1000);
+  const again = await open({ retentionMs: 500 });
+  again.get(ORDERS)!.updateHighWatermark(8);
+  await again.cleanup();
+  expect(again.get(ORDERS)!.logStartOffset).toBe(4);
 });
 
 describe('a manifest that another broker did not update', () => {

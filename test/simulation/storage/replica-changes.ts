@@ -33,11 +33,11 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
   let damaged: DamagedRange | undefined;
   await offline(disk, `${directory}/partition.metadata`, async (copy) => {
     const stopped = { ...replica, disk: copy };
-    if (world.chance(0.3)) await tearDerived(stopped);
     if (world.chance(0.15)) await flipRedundant(stopped);
     const hasManifest = !world.chance(lostManifests);
     if (!hasManifest) await loseManifest(stopped);
     else if (replica.isGraceful && world.chance(0.5)) await spoilAborts(stopped);
+    if (world.chance(0.4)) await tearDerived(stopped);
     if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
     else if (world.chance(0.3)) await leaveCopy(stopped);
     await copy.syncDirectory(directory);
@@ -54,15 +54,20 @@ function namesIn({ disk, directory }: StoppedReplica, pattern: RegExp): string[]
 
 async function tearDerived(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory, model } = replica;
-  const pattern = world.pick(DERIVED)!;
-  // Apache Kafka creates the leader epoch checkpoint empty.
-  const length = /epoch/.test(pattern.source) && world.chance(0.5) ? 0 : -3;
-  // Nothing local can replace the producer state and the epochs of records that are only in remote storage.
-  const isIrreplaceable = model.mostLocalStart > model.leastStart && /snapshot/.test(pattern.source);
+  const pattern = world.pick([...DERIVED, model.mostLocalStart > model.leastStart ? /\.snapshot$/ : /\.timeindex$/])!;
+  // Apache Kafka creates the leader epoch checkpoint empty. A time index that ends after an entry looks valid.
+  const length = world.chance(0.5) ? -3 : /epoch/.test(pattern.source) ? 0 : /time/.test(pattern.source) ? 12 : -3;
+  model.hasTornTimeIndexes ||= /time/.test(pattern.source);
+  const isRemoved = /snapshot|\.index/.test(pattern.source) && world.chance(0.5);
+  // Only the snapshots and the manifest know the open transactions of records that are only in remote storage.
+  const localStart = Number.parseInt(namesIn(replica, /\.log$/)[0] ?? '', 10);
+  const isListed = new RegExp(`"localStartOffset":${localStart}\\b`).test(manifestOf(replica));
+  const isIrreplaceable = model.mostLocalStart > model.leastStart && /snapshot/.test(pattern.source) && !isListed;
   for (const name of isIrreplaceable ? [] : namesIn(replica, pattern)) {
     const path = `${directory}/${name}`;
-    world.tell(`tear ${path}`);
-    await disk.writeFile(path, (await disk.readFile(path)).subarray(0, length), { sync: true });
+    world.tell(`${isRemoved ? 'lose' : 'tear'} ${path}`);
+    if (isRemoved) await disk.remove(path);
+    else await disk.writeFile(path, (await disk.readFile(path)).subarray(0, length), { sync: true });
   }
 }
 
@@ -151,6 +156,10 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
   };
 }
 
-function isListedAsFlushed({ disk, directory }: StoppedReplica, baseOffset: number): boolean {
-  return new RegExp(`\\[${baseOffset},[1-9]`).test(String(disk.startup.readFile(`${directory}/.samsa-manifest`)));
+function isListedAsFlushed(replica: StoppedReplica, baseOffset: number): boolean {
+  return new RegExp(`\\[${baseOffset},[1-9]`).test(manifestOf(replica));
+}
+
+function manifestOf({ disk, directory }: StoppedReplica): string {
+  return String(disk.startup.readFile(`${directory}/.samsa-manifest`));
 }

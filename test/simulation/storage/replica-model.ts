@@ -6,11 +6,15 @@ import type { Log } from '../../../src/broker/log/log.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import type { World } from '../world.ts';
 
+/** The least difference between the timestamps of two batches. */
+export const BATCH_INTERVAL_MS = 10_000;
+
 export interface ModelBatch {
   readonly baseOffset: number;
   readonly nextOffset: number;
   readonly epoch: number;
   readonly producerId: number;
+  readonly timestamp: number;
   readonly kind: 'plain' | 'transactional' | 'commit' | 'abort';
   /** Whether compaction may remove the batch, because other batches have the same key. */
   readonly hasSharedKey: boolean;
@@ -46,6 +50,7 @@ export class ReplicaModel {
   mostLocalStart = 0;
   isCompacted = false;
   wasCompacted = false;
+  hasTornTimeIndexes = false;
   /** Whether a full disk may have withdrawn the manifest since the last startup. */
   hadFullDisk = false;
   /** Whether a move may have left an old copy, which startup prefers if it has all of the log's batches and more. */
@@ -78,7 +83,8 @@ export class ReplicaModel {
     // One producer runs all transactions, so a lost marker joins two of them.
     const producerId = kind === 'plain' ? id : 0;
     const hasSharedKey = world.chance(0.6);
-    const timestamp = world.time.now();
+    // Batches are far apart, so that retention can fall between two of them, but too young for their producers to expire.
+    const timestamp = world.time.now() - 12 * 3_600_000 + id * BATCH_INTERVAL_MS;
     const header = { baseOffset, partitionLeaderEpoch: epoch, producerId, producerEpoch: 0 };
     const contents = Array.from({ length: isMarker ? 1 : world.count(1, 3) }, (_, at) => ({
       timestamp,
@@ -89,7 +95,7 @@ export class ReplicaModel {
       ? buildEndTxnMarker({ ...header, type: kind, coordinatorEpoch: 0, timestamp })
       : buildBatch(contents, { ...header, baseSequence: 0, isTransactional: kind === 'transactional' });
     this.end = baseOffset + contents.length;
-    const batch = { baseOffset, nextOffset: this.end, epoch, producerId, kind, hasSharedKey, bytes };
+    const batch = { baseOffset, nextOffset: this.end, epoch, producerId, timestamp, kind, hasSharedKey, bytes };
     this.batches.push(batch);
     return batch;
   }
@@ -186,12 +192,17 @@ export class ReplicaModel {
   async #checkDerived(log: Log, served: ReadonlySet<ModelBatch>, fail: (what: string) => never): Promise<void> {
     const producers = new Map([...log.producers.entries()].map((entry) => [entry.producerId, entry]));
     const aborted = await log.tiered.abortedBetween(log.localStartOffset, log.logEndOffset);
+    // A transaction that began in remote storage is decided by a local marker.
+    const remote = this.batches.findLast(
+      ({ kind, baseOffset }) => kind !== 'plain' && baseOffset < log.localStartOffset,
+    );
     const openFrom = producers.get(0)?.currentTransactionFirstOffset ?? -1;
-    for (const batch of served) {
+    for (const batch of remote?.kind === 'transactional' ? [remote, ...served] : served) {
       const { baseOffset, nextOffset, epoch, producerId, kind } = batch;
       const found = log.epochForOffset(nextOffset - 1);
       if (nextOffset <= this.mostStart) continue;
-      if (found !== epoch) fail(`wrong leader epoch: offset ${baseOffset} has ${found} instead of ${epoch}`);
+      if (found !== epoch && batch !== remote)
+        fail(`wrong leader epoch: offset ${baseOffset} has ${found} instead of ${epoch}`);
       if (kind === 'plain' && producers.get(producerId)?.batches.at(-1)?.lastOffset !== nextOffset - 1) {
         fail(`forgotten producer: a retry of offset ${baseOffset} would be a duplicate`);
       }

@@ -18,7 +18,7 @@ import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { World } from '../world.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
 import { changeStopped } from './replica-changes.ts';
-import { type DamagedRange, ReplicaModel } from './replica-model.ts';
+import { BATCH_INTERVAL_MS, type DamagedRange, ReplicaModel } from './replica-model.ts';
 import { LOG_DIRS } from './workload.ts';
 
 const PLACE = { topic: 'replica', partition: 0 };
@@ -150,6 +150,7 @@ class Replica extends World {
     });
     await this.#reset?.();
     await this.#check();
+    if (this.#model.hasTornTimeIndexes) await this.#expireByTime();
     this.#moves.resume();
     for (let left = this.pick([0, 3, 15, 30])!; left > 0 && this.#fault === undefined; left--) await this.#step();
     await this.#moves.stop();
@@ -361,6 +362,22 @@ class Replica extends World {
     await this.#cleanUp(this.#model.end);
     log.updateConfig(this.#currentConfig);
     await this.#logs.checkpointOffsets();
+  }
+
+  /** Lets the oldest batches expire one by one. Retention must keep the next one each time. */
+  async #expireByTime(): Promise<void> {
+    const model = this.#model;
+    model.hasTornTimeIndexes = false;
+    if (model.isCompacted || this.#config.tiering !== null) return;
+    const log = this.#log;
+    for (const kept of model.batches.filter(({ baseOffset }) => baseOffset >= model.mostStart).slice(0, 10)) {
+      if (this.#fault !== undefined) break;
+      const retentionMs = this.time.now() - kept.timestamp + BATCH_INTERVAL_MS / 2;
+      log.updateConfig({ ...this.#currentConfig, retentionMs, retentionBytes: -1 });
+      await this.#cleanUp(model.end);
+      if (log.logStartOffset > kept.baseOffset) throw new Violation(`offset ${kept.baseOffset} expired too early`);
+    }
+    log.updateConfig(this.#currentConfig);
   }
 
   /** Deleting sealed segments must work without free space. */

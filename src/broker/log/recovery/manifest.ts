@@ -8,10 +8,19 @@ import { isOutOfSpace } from '../directories/disk-space.ts';
 import { MANIFEST, OUTDATED_MANIFEST } from '../directories/file-names.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 
-export interface LogFacts {
-  readonly logStartOffset: number;
-  /** For a tiered log, the offset below which the local segments were removed on purpose. */
+/** Where a tiered log's local segments start. */
+export interface LocalStartFacts {
+  /** The offset below which the local segments were removed on purpose. */
   readonly localStartOffset?: number;
+  /**
+   * The transactions that are open at that offset, if any, as a producer snapshot in Base64. No local batch shows them,
+   * so without this copy, a lost `.snapshot` would expose aborted records in remote storage.
+   */
+  readonly openTransactions?: string;
+}
+
+export interface LogFacts extends LocalStartFacts {
+  readonly logStartOffset: number;
   /** Whether compaction may have left gaps between offsets, on this replica or on one that it copied. */
   readonly mayHaveGaps: boolean;
   /**

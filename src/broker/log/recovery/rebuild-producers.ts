@@ -7,6 +7,7 @@ import type { ProducerState } from '../appends/producer-state.ts';
 import { segmentFileName } from '../directories/file-names.ts';
 import type { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
+import type { LocalStartFacts } from './manifest.ts';
 
 export interface RebuildOptions {
   readonly producers: ProducerState;
@@ -15,7 +16,8 @@ export interface RebuildOptions {
   readonly snapshots: Set<number>;
   readonly logStartOffset: number;
   readonly offset: number;
-  readonly mayHaveNone: boolean;
+  /** Used if no snapshot is left. */
+  readonly localStart: LocalStartFacts | undefined;
   readonly nowMs: number;
   readonly producerIdExpirationMs: number;
   readonly logger: Logger;
@@ -23,7 +25,7 @@ export interface RebuildOptions {
 
 /** Rebuilds the producer state up to `offset`. Removes unreadable snapshots. */
 export async function rebuildProducers(options: RebuildOptions): Promise<void> {
-  const { producers, storage, segments, snapshots, logStartOffset, offset, mayHaveNone, nowMs, logger } = options;
+  const { producers, storage, segments, snapshots, logStartOffset, offset, localStart, nowMs, logger } = options;
   const usable = [...snapshots].filter((at) => at <= offset && at > logStartOffset).sort((a, b) => b - a);
   let from: number | undefined;
   for (const at of usable) {
@@ -43,10 +45,11 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
     await storage.fs.remove(path);
   }
   if (from === undefined) {
-    // Even an unreadable snapshot shows that the log may have had producers.
-    const hasNone = mayHaveNone && usable.length === 0;
-    producers.reset(hasNone ? offset : logStartOffset);
-    if (hasNone) return;
+    // Kafka skips the replay after a clean shutdown, which forgets open transactions if the snapshot was lost.
+    const [first] = segments.first()!;
+    const open =
+      first > logStartOffset && first === localStart?.localStartOffset ? localStart.openTransactions : undefined;
+    producers.reset(logStartOffset, open === undefined ? [] : decodeProducerSnapshot(Buffer.from(open, 'base64')));
     from = logStartOffset;
   }
   if (from < offset) {

@@ -49,16 +49,14 @@ async function isExpired(segment: Segment, { retentionMs, nowMs, isTiered }: Ret
 
 /**
  * Returns the timestamp that determines when the segment expires, after verifying it against the segment's batches. The
- * time index has no checksum, and a corrupt entry must not cause valid records to be deleted.
+ * time index has no checksum, and a corrupt or missing entry must not cause valid records to be deleted.
  */
 export async function confirmedTimestamp(segment: Segment): Promise<number> {
   const { timestamp, offset } = await segment.largestTimestamp();
   try {
-    if ((await timestampAt(segment, offset)) === timestamp) return await segment.retentionTimestamp();
-    let largest = -1;
-    for await (const located of segment.scan()) {
-      for (const { batch } of located) largest = Math.max(largest, batch.maxTimestamp);
-    }
+    // Even a genuine entry may not be the last one, so check all the batches after it.
+    const isConfirmed = (await largestFrom(segment, await segment.startFor(offset))) === timestamp;
+    const largest = isConfirmed ? timestamp : await largestFrom(segment, 0);
     return largest >= 0 ? largest : await segment.lastModifiedMs();
   } catch (error) {
     // The segment is corrupt, so the index cannot be verified against it.
@@ -67,11 +65,11 @@ export async function confirmedTimestamp(segment: Segment): Promise<number> {
   }
 }
 
-/** The max timestamp of the batch that contains `offset`. */
-async function timestampAt(segment: Segment, offset: number): Promise<number | undefined> {
-  for await (const located of segment.scan(await segment.startFor(offset))) {
-    const found = located.find(({ batch }) => batch.lastOffset >= offset);
-    if (found !== undefined) return found.batch.maxTimestamp;
+/** The largest timestamp of the batches from byte `position` on, or −1 if they have none. */
+async function largestFrom(segment: Segment, position: number): Promise<number> {
+  let largest = -1;
+  for await (const located of segment.scan(position)) {
+    for (const { batch } of located) largest = Math.max(largest, batch.maxTimestamp);
   }
-  return undefined;
+  return largest;
 }

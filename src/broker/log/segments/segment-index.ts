@@ -96,7 +96,10 @@ export class SegmentIndex {
 
   /** Loads the indexes into memory for appending. */
   async activate(): Promise<ActiveIndexes> {
-    const transactions = await this.transactions();
+    const transactions = await this.transactions().catch((error: unknown) => {
+      // A `KafkaError` would only refuse the change, which may be half done. The log must fail instead.
+      throw error instanceof KafkaError ? new Error(error.message) : error;
+    });
     const { offsets, times } = await this.use(({ offsets, times }) => ({
       offsets: offsets.copy(),
       times: times.copy(),
