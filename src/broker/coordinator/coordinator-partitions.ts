@@ -1,3 +1,5 @@
+import { BatchView } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -39,6 +41,12 @@ export class CoordinatorPartitions implements PartitionWriter {
     await new Promise<void>((verified, refused) =>
       this.#transactionalWrites.admit(partition, write, { verified, refused }),
     );
+    // A marker may have been appended meanwhile. Ask the log now, before the coordinator has applied the records.
+    const { producerId, producerEpoch } = producer;
+    const header = { producerId, producerEpoch, baseSequence: 0, isTransactional: true };
+    const sample = new BatchView(buildBatch([{ timestamp: 0, key: null, value: null }], header));
+    const { log } = partition;
+    log.producers.check(sample, { origin: 'coordinator', ...this.#transactionalWrites.rules }, log.logEndOffset);
   }
 
   highWatermark(topicPartition: TopicPartition): number {

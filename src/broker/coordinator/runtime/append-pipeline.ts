@@ -104,6 +104,22 @@ export class AppendPipeline<R> {
     if (!completion.isDone) this.#timeouts.add(completion);
   }
 
+  /**
+   * Throws the error with which the log would reject the producer's records once the pending markers are written.
+   * Verification sees only the log, and a rejected append would revert the operations of other clients too.
+   */
+  checkNotEnding({ producerId, producerEpoch }: TransactionalProducer): void {
+    for (const { transaction } of this.#batches) {
+      if (transaction?.kind !== 'end' || transaction.end.producerId !== producerId) continue;
+      const { end } = transaction;
+      const message = `the transaction of producer ${producerId} in epoch ${producerEpoch} has ended`;
+      if (end.producerEpoch > producerEpoch) throw new KafkaError('INVALID_PRODUCER_EPOCH', message);
+      // From version 2 onwards, a marker has the epoch of the next transaction.
+      if (end.producerEpoch === producerEpoch && end.transactionVersion < 2)
+        throw new KafkaError('INVALID_TXN_STATE', message);
+    }
+  }
+
   /** Appends a transaction marker. Calls `completion` when it is committed or rejected. */
   endTransaction(end: TransactionEnd, completion: Completion): void {
     const batch = this.#addBatch({ kind: 'end', end });

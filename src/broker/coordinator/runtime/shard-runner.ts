@@ -148,6 +148,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     producer: TransactionalProducer | null = null,
   ): Promise<T> {
     return this.#schedule(name, operation, (pipeline, write, shard) => {
+      if (producer !== null) pipeline.checkNotEnding(producer);
       const { ledger } = this.#live!;
       ledger.client = client;
       try {

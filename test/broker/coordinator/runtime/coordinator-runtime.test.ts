@@ -110,6 +110,31 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(11);
   });
 
+  it.each([
+    { marker: { producerEpoch: 5, transactionVersion: 2 }, expected: 'INVALID_PRODUCER_EPOCH' },
+    { marker: { producerEpoch: 4, transactionVersion: 1 }, expected: 'INVALID_TXN_STATE' },
+    // These markers end an earlier transaction, or that of another producer.
+    { marker: { producerEpoch: 4, transactionVersion: 2 }, expected: 1 },
+    { marker: { producerEpoch: 5, transactionVersion: 2, producerId: 2 }, expected: 1 },
+  ])(
+    'responds with $expected to a write in epoch 4 behind the unwritten marker $marker',
+    async ({ marker, expected }) => {
+      const { runtime, writer, shards } = counters();
+      await runtime.elect(0, 0);
+      writer.holdsAppends = true;
+      const ended = runtime.endTransaction(0, { producerId: 1, coordinatorEpoch: 0, committed: false, ...marker });
+      const producer = { transactionalId: 't', producerId: 1, producerEpoch: 4, addsPartition: true };
+      const written = later(runtime.writeInTransaction('add', 0, producer, add('a')));
+      const other = runtime.write('add', 0, add('b'));
+      await settled();
+      writer.holdsAppends = false;
+      writer.releaseNext();
+      await ended;
+      expect([await outcome(written), await other]).toEqual([expected, 1]);
+      expect(shards[0]!.events).toEqual(['loaded']);
+    },
+  );
+
   it('keeps accepting writes after it fails to build a batch', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
