@@ -270,6 +270,51 @@ export function featureRows(corpus) {
       const batches = Array(240).fill(corpus.expandingBatch({ headers }, 4));
       return (user) => produce(target, user, topic, [batches]);
     }),
+    ...Object.entries({ request: corpus.SCHEDULER_REQUEST_OFFSET, header: 0 }).flatMap(([way, baseOffset]) => [
+      row(`delayed messages: uncompressed, 20 batches of 20,000 by ${way}`, 'NONE', (target, topic) => {
+        const batch = buildBatch(Array(20_000).fill(recordOf({ headers })), { baseOffset });
+        return (user) => produce(target, user, topic, [Array(20).fill(batch)]);
+      }),
+      row(`delayed messages: uncompressed, 3 requests of 95 MB by ${way}`, 'NONE', (target, topic) => {
+        const batch = buildBatch([recordOf({ value: Buffer.alloc(1_000_000), headers })], { baseOffset });
+        const send = (user) => produce(target, user, topic, [Array(95).fill(batch)]);
+        return async (user) => (await Promise.all(times(3, () => send(user)))).flat();
+      }),
+    ]),
+    row('delayed messages: writes that race with EndTxn', 'INVALID_PRODUCER_EPOCH', (target, topic) => async (user) => {
+      if (user !== users[1]) return ['not sent'];
+      const transactionalId = 'race';
+      const codes = [];
+      await target.request('FindCoordinator', 3, { key: transactionalId, keyType: 1 });
+      for (let round = 0; round < 12; round++) {
+        let producer;
+        await until('a producer ID', async () => {
+          producer = await target.request('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 60_000 });
+          return producer.errorCode === 0;
+        });
+        const { producerId, producerEpoch } = producer;
+        const fields = {
+          producerId,
+          producerEpoch,
+          isTransactional: true,
+          baseOffset: corpus.SCHEDULER_REQUEST_OFFSET,
+        };
+        const frameOf = (baseSequence) => {
+          const records = buildBatch([recordOf({ headers })], { ...fields, baseSequence });
+          const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
+          return framed('Produce', 9, { transactionalId, acks: -1, timeoutMs: 60_000, topicData });
+        };
+        const frames = times(400, frameOf);
+        frames.splice(100, 0, framed('EndTxn', 5, { transactionalId, producerId, producerEpoch, committed: false }));
+        await exchange(target.ports.broker, user, [frames.shift()]);
+        for (const frame of (await exchange(target.ports.broker, user, frames)).slice(100)) {
+          const { responses } = corpus.decodeResponse(messageNamed('ProduceResponse'), 9, frame);
+          codes.push(errorName(responses[0].partitionResponses[0].errorCode));
+        }
+      }
+      if (target.log().includes('append failed')) throw new Error('a scheduler partition was rolled back');
+      return codes;
+    }),
     row('delayed messages: 900 KB of zeros with a quota of 100 KB/s', 'throttled', async (target, topic) => {
       await samsa(target, users[1], 'user', 'quota', '-u', users[1], 'producer_byte_rate=100000');
       const batch = zstd([recordOf({ value: Buffer.alloc(900_000), headers })]);

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../errors.ts';
-import { BATCH_HEADER_BYTES, type BatchView } from './batch.ts';
+import { BATCH_HEADER_BYTES, type BatchView, type RecordHeader } from './batch.ts';
 
 export class RecordCursor {
   /** The current record's index in the batch; −1 before the first `next`. */
@@ -129,7 +129,10 @@ export class RecordCursor {
     for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
       const start = skipVarint(bytes, at);
       at = start + (uvarint(bytes, at) >>> 1);
-      if (!isUtf8(bytes.subarray(start, at))) return false;
+      // Most keys are short and ASCII, which takes less time to find out than a call of `isUtf8`.
+      let ascii = start;
+      while (ascii < at && ascii < start + 64 && bytes[ascii]! < 0x80) ascii++;
+      if (ascii < at && !isUtf8(bytes.subarray(start, at))) return false;
       const value = uvarint(bytes, at);
       at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
     }
@@ -143,13 +146,31 @@ export class RecordCursor {
       const keyBytes = uvarint(bytes, at) >>> 1;
       at = skipVarint(bytes, at);
       for (const key of keys) {
-        if (key.length === keyBytes && key[0] === bytes[at] && key.compare(bytes, at, at + keyBytes) === 0) return true;
+        if (key.length === keyBytes && isAt(key, bytes, at)) return true;
       }
       at += keyBytes;
       const value = uvarint(bytes, at);
       at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
     }
     return false;
+  }
+
+  /** Decodes only those headers of the current record that have one of these keys, and at most `maxCount` of them. */
+  headersWith(keys: readonly Buffer[], maxCount: number): RecordHeader[] {
+    const bytes = this.#bytes;
+    const found: RecordHeader[] = [];
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end && found.length < maxCount; ) {
+      const keyAt = skipVarint(bytes, at);
+      const keyBytes = uvarint(bytes, at) >>> 1;
+      const size = uvarint(bytes, keyAt + keyBytes);
+      const valueAt = skipVarint(bytes, keyAt + keyBytes);
+      at = valueAt + (isNegative(size) ? 0 : size >>> 1);
+      for (const key of keys) {
+        if (key.length !== keyBytes || !isAt(key, bytes, keyAt)) continue;
+        found.push({ key: key.toString(), value: isNegative(size) ? null : bytes.subarray(valueAt, at) });
+      }
+    }
+    return found;
   }
 
   /** Whether the current record has any headers. */
@@ -197,6 +218,12 @@ export class RecordCursor {
 
 function malformed(what: string): KafkaError {
   return new KafkaError('INVALID_RECORD', `Found invalid record structure: ${what}`);
+}
+
+/** For short keys, this loop is several times faster than `Buffer.compare`. */
+function isAt(key: Buffer, bytes: Buffer, at: number): boolean {
+  for (let i = 0; i < key.length; i++) if (key[i] !== bytes[at + i]) return false;
+  return true;
 }
 
 /** Whether this zigzag-encoded value is negative. */

@@ -87,7 +87,14 @@ export class Log {
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
-    this.#appender = new Appender(this.#state, options.clock, writes, options.diskSpace, options.mirrorLimits);
+    this.#appender = new Appender(
+      this.#state,
+      options.clock,
+      writes,
+      options.diskSpace,
+      options.mirrorLimits,
+      (...late) => this.#prepare(...late, true),
+    );
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
     this.#queue = new WorkQueue((appends) => {
@@ -305,17 +312,21 @@ export class Log {
     else this.#queue.append(append, append.preparation?.done);
   }
 
-  #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener): Preparation | undefined {
+  #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener, isNeeded = false): Preparation | undefined {
     const { config, name } = this.#state;
     const { executor, clock } = this.#options;
-    if (executor === undefined || !mayNeedPreparation(records, config)) return undefined;
+    if (executor === undefined || !(isNeeded || mayNeedPreparation(records, config))) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
-    return Preparation.begin(input, {
-      executor,
-      budget: this.#turnBudget,
-      sender,
-      signal: () => this.#state.closeSignal,
-    });
+    return Preparation.begin(
+      input,
+      {
+        executor,
+        budget: this.#turnBudget,
+        sender,
+        signal: () => this.#state.closeSignal,
+      },
+      isNeeded,
+    );
   }
 
   // Reading
@@ -394,6 +405,7 @@ export class Log {
     | 'ongoing'
     | 'ongoingCount'
     | 'beginVerification'
+    | 'check'
     | 'oldestTransactionTimestamp'
     | 'transactionFirstOffset'
   > {

@@ -1,8 +1,8 @@
 /**
  * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
  * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
- * batch, and the target partition discards it if it is a duplicate. Each target is handled independently, so an
- * unavailable target does not delay the others.
+ * batch, and the target partition discards it if it is a duplicate. Targets are handled independently, but share a
+ * limited number of permits and one connection per broker (see docs/security.md).
  */
 
 import { setMaxListeners } from 'node:events';

@@ -15,6 +15,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { Partition } from '../replication/partition.ts';
 import { encodeRequest, type SchedulerRequest } from './records.ts';
+import { RequestQueue } from './request-queue.ts';
 
 const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 200;
@@ -39,8 +40,17 @@ export interface SchedulerClientOptions {
 
 type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
 
+/** Both can throw to abort a request. */
+interface Hooks {
+  /** Called once, when it is the request's turn. */
+  readonly validate?: () => void;
+  /** Called before each attempt. */
+  readonly check?: () => void;
+}
+
 export class SchedulerClient {
   readonly #options: SchedulerClientOptions;
+  readonly #queue: RequestQueue;
   readonly #stopping = new AbortController();
   /**
    * For each target partition, the owners that cannot schedule messages at present, because they have used up their
@@ -50,6 +60,7 @@ export class SchedulerClient {
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
+    this.#queue = new RequestQueue(options.clock);
     // Remove the listener limit, because every in-flight request adds an abort listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
   }
@@ -71,48 +82,69 @@ export class SchedulerClient {
       const probed = (): void => {
         refusal.isProbing = false;
       };
-      this.request(target, { owner }, COUNT_TIMEOUT_MS).then(probed, probed);
+      this.#request(target, { owner }, this.#deadline(COUNT_TIMEOUT_MS)).then(probed, probed);
     }
     throw refusal.error;
   }
 
   async count(target: TargetPartition): Promise<number> {
-    return this.#exists ? this.request(target, {}, COUNT_TIMEOUT_MS) : 0;
+    return this.#exists ? this.#request(target, {}, this.#deadline(COUNT_TIMEOUT_MS)) : 0;
   }
 
   /**
-   * Sends a request to the scheduler and resolves with `SchedulerResponse.result`. Retries for up to `timeoutMs`,
-   * unless a retry could store a message twice.
-   * @param check called before each attempt; it can throw to abort the request
+   * Sends a request to the scheduler after the owner's earlier ones, and resolves with `SchedulerResponse.result`.
+   * Retries until `timeoutMs` from now, unless a retry could store a message twice. `request.batch` must stay valid
+   * until the promise settles.
    */
-  async request(
+  request(
     target: TargetPartition,
     request: Partial<SchedulerRequest>,
     timeoutMs: number,
-    check: () => void = () => {},
+    hooks: Hooks = {},
+  ): Promise<number> {
+    const deadlineMs = this.#deadline(timeoutMs);
+    const partition = this.#options.partitionFor(target.name);
+    return this.#queue.inOrder(request, partition, () => this.#request(target, request, deadlineMs, hooks));
+  }
+
+  #deadline(timeoutMs: number): number {
+    return this.#options.clock.monotonic() + timeoutMs;
+  }
+
+  async #request(
+    target: TargetPartition,
+    request: Partial<SchedulerRequest>,
+    deadlineMs: number,
+    { validate, check = () => {} }: Hooks = {},
   ): Promise<number> {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
     if (request.cancelledId !== undefined && !this.#exists) return 0;
-    const value = encodeRequest({ ...request, topicId: target.topicId, partition: target.topicPartition.partition });
-    const batch = buildBatch([{ timestamp: clock.now(), key: null, value }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
+    let isValid = false;
+    const send = (): Promise<number> => {
+      signal.throwIfAborted();
+      if (!isValid) validate?.();
+      isValid = true;
+      const value = encodeRequest({ ...request, topicId: target.topicId, partition: target.topicPartition.partition });
+      const batch = buildBatch([{ timestamp: clock.now(), key: null, value }], {
+        baseOffset: SCHEDULER_REQUEST_OFFSET,
+      });
+      return unlessAborted(this.#send(target, request.owner ?? '', batch, check), signal);
+    };
     const isIdempotent = request.batch === undefined || request.isCopy === true || (request.producerId ?? -1) >= 0;
-    const deadlineMs = clock.monotonic() + timeoutMs;
     const backoffMs = (failure: unknown, retries: number): number => {
       const { error, message } = toKafkaError(failure);
       if (!isRetriable(error) && error !== 'CONCURRENT_TRANSACTIONS') throw failure;
       const isSafe = isIdempotent || error === 'COORDINATOR_LOAD_IN_PROGRESS';
-      if (isSafe && clock.monotonic() < deadlineMs)
+      if (isSafe && clock.monotonic() < deadlineMs) {
+        // Retrying for a target that is gone would hold up the owner's other requests.
+        check();
         return exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, retries);
+      }
       const why = `the scheduler of ${target.name} is unavailable: ${message}`;
       throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
     };
-    return retry(
-      clock,
-      () => unlessAborted(this.#send(target, request.owner ?? '', batch, check), signal),
-      backoffMs,
-      signal,
-    );
+    return retry(clock, () => this.#queue.attempt(request, send), backoffMs, signal);
   }
 
   get #exists(): boolean {

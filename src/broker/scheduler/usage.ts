@@ -132,7 +132,9 @@ export function refusalOf(
       payer === COPIES
         ? 'Restores and mirrors together may have three quarters of what others leave'
         : 'One user may have three quarters of what others leave, and half of the limit for one topic';
-    return `too many scheduled messages: a broker holds at most ${limit} ${unit}. ${share}. Cancel some, or raise samsa.scheduler.max.${unit}`;
+    const producers =
+      unit === 'messages' ? `, and counts ${ENTRY_WEIGHT} for each recent idempotent producer of a partition` : '';
+    return `too many scheduled messages: a broker holds at most ${limit} ${unit}${producers}. ${share}. Cancel some, or raise samsa.scheduler.max.${unit}`;
   }
   return null;
 }

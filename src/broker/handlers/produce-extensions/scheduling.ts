@@ -76,15 +76,16 @@ export async function serveClient(partition: Partition, bytes: Buffer, produce: 
     const mayCancelAny = mayDeleteRecords(produce, partition.topicPartition.topic);
     return schedulerClient.request(partition, { ...producer, cancelledId, mayCancelAny }, timeoutMs);
   }
-  const rules = { config: log.config, nowMs: clock.now(), name };
-  checkRecords(batch, rules);
-  const scheduled = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), rules, (rest) => {
-    if (rest.count === 0) return Buffer.alloc(0);
-    throw new KafkaError('INVALID_RECORD', 'all records of a scheduler request need a schedule header');
-  });
-  return schedulerClient.request(partition, { ...producer, batch: scheduled }, timeoutMs, () =>
-    partition.checkOnline(),
-  );
+  const validate = (): void => {
+    const rules = { config: log.config, nowMs: clock.now(), name };
+    checkRecords(batch, rules);
+    splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), rules, (rest) => {
+      if (rest.count === 0) return Buffer.alloc(0);
+      throw new KafkaError('INVALID_RECORD', 'all records of a scheduler request need a schedule header');
+    });
+  };
+  const check = (): void => partition.checkOnline();
+  return schedulerClient.request(partition, { ...producer, batch: bytes }, timeoutMs, { validate, check });
 }
 
 /** Stores delayed messages that a restore or a promotion has read from another cluster. Resolves with their number. */
@@ -142,7 +143,7 @@ export class ScheduledRecords {
       throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
     };
     const stored = { ...producer, batch: this.#batch, isAppended: true };
-    await broker.schedulerClient.request(partition, stored, timeoutOf(request), check);
+    await broker.schedulerClient.request(partition, stored, timeoutOf(request), { check });
   }
 
   /**

@@ -6,6 +6,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { nextTurn } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
@@ -15,7 +16,7 @@ import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
 import type { MirrorLimits } from './mirror-limits.ts';
 import type { Preparation } from './preparation.ts';
-import { prepare } from './prepare.ts';
+import { checkInPlace, prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 
 export type AppendOrigin = 'client' | 'coordinator' | 'raft';
@@ -76,9 +77,12 @@ export interface PendingAppend {
   readonly records: Buffer;
   readonly source: LeaderAppend | FollowerAppend | MirrorAppend;
   /** Work that must finish before the append is staged; `undefined` if the batches need none. */
-  readonly preparation: Preparation | undefined;
+  preparation: Preparation | undefined;
   readonly listener: AppendListener;
 }
+
+/** Starts preparing batches that have turned out to need it. Returns `undefined` if the log has no executor. */
+type PrepareLate = (records: Buffer, origin: AppendOrigin, sender: AppendListener) => Preparation | undefined;
 
 /** An append that has been validated and assigned offsets, and is waiting to be written. */
 interface StagedAppend {
@@ -102,6 +106,7 @@ export class Appender {
   readonly #writes: DiskWrites;
   readonly #diskSpace: DiskSpace | undefined;
   readonly #mirrorLimits: MirrorLimits | undefined;
+  readonly #prepareLate: PrepareLate;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -113,7 +118,9 @@ export class Appender {
     writes: DiskWrites,
     diskSpace: DiskSpace | undefined,
     mirrorLimits: MirrorLimits | undefined,
+    prepareLate: PrepareLate,
   ) {
+    this.#prepareLate = prepareLate;
     this.#mirrorLimits = mirrorLimits;
     this.#log = log;
     this.#clock = clock;
@@ -154,6 +161,11 @@ export class Appender {
         const rest = appends.slice(from);
         return this.#write(staged, stagedBytes)?.then(() => this.#rollFor(rest)) ?? this.#rollFor(rest);
       }
+      if (result === 'wait') {
+        // An executor without threads has already done the work, in this turn.
+        const waits = [this.#write(staged, stagedBytes), pending.preparation!.done, nextTurn(this.#clock)];
+        return Promise.all(waits).then(() => this.appendAll(appends.slice(from)));
+      }
       from++;
       if (result === undefined) continue;
       staged.push(result);
@@ -170,9 +182,9 @@ export class Appender {
 
   /**
    * Validates an append, assigns its offsets and updates the log state. Returns `roll` if a new segment must be started
-   * first, or `undefined` if the append was rejected.
+   * first, `wait` if its preparation must finish first, or `undefined` if the append was rejected.
    */
-  #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | undefined {
+  #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | 'wait' | undefined {
     try {
       const { source } = pending;
       this.#checkEpoch(source.leaderEpoch);
@@ -197,7 +209,7 @@ export class Appender {
     );
   }
 
-  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | 'roll' {
+  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | 'roll' | 'wait' {
     const { config, name } = this.#log;
     const { origin } = leader;
     if (config.mirror !== null) {
@@ -210,7 +222,14 @@ export class Appender {
     }
     const sent = validateForLeader(pending.records, origin, config, name);
     const rules = { origin, config, nowMs, name };
-    let records = pending.preparation?.outcome(sent, rules) ?? prepare(pending.records, sent, rules);
+    let { records } = pending;
+    if (pending.preparation !== undefined) records = pending.preparation.outcome(sent, rules);
+    else if (!sent.every((batch) => checkInPlace(batch, rules))) {
+      // Only validation reveals the scheduled records of an uncompressed batch.
+      pending.preparation = this.#prepareLate(records, origin, pending.listener);
+      if (pending.preparation?.done !== undefined) return 'wait';
+      records = pending.preparation?.outcome(sent, rules) ?? prepare(records, sent, rules);
+    }
     const scheduled = origin === 'client' && records !== pending.records ? allBatches(records)[1] : undefined;
     if (scheduled !== undefined) {
       if (pending.listener.scheduled === undefined) {

@@ -12,7 +12,7 @@ import type { TurnBudget } from '../../../common/async/scheduler.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import { decompression, LOOP_BYTES, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
-import { type PrepareRules, prepare, SCHEDULED_COPIES, workOn } from './prepare.ts';
+import { noRoomError, type PrepareRules, prepare, schedulingBytes, workOn } from './prepare.ts';
 
 export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
@@ -86,9 +86,14 @@ export class Preparation {
   /**
    * Starts preparing the batches. Returns `undefined` if they are invalid, or if they are cheap enough to prepare
    * during the append itself.
+   * @param isNeeded whether the append has found that they are not cheap, for example because of scheduled records
+   * @throws REQUEST_TIMED_OUT if `isNeeded` is set and the sender has no memory left
    */
-  static begin(input: PreparationInput, options: PreparationOptions): Preparation | undefined {
-    const placed = placeOf(input);
+  static begin(input: PreparationInput, options: PreparationOptions, isNeeded = false): Preparation | undefined {
+    // Refuse before the copy for a worker is made, because the garbage of many refused batches would add up.
+    const roomBytes = isNeeded ? options.sender?.roomBytes : undefined;
+    if (roomBytes !== undefined && schedulingBytes(input.records.length, 0) > roomBytes) throw noRoomError();
+    const placed = placeOf(input) ?? (isNeeded ? 'here' : undefined);
     if (placed === undefined) return undefined;
     const limited = {
       ...input,
@@ -110,9 +115,10 @@ export class Preparation {
     this.#sent = bufferOf(input.records);
     const keep = (made: Prepared): void => {
       const records = made === 'unchanged' ? this.#sent : bufferOf(made);
-      const grownBytes = records.length - this.#sent.length;
       try {
-        if (grownBytes > 0) sender?.expanded?.(grownBytes * (allBatches(records).length > 1 ? SCHEDULED_COPIES : 1));
+        const isSplit = records !== this.#sent && allBatches(records).length > 1;
+        const bytes = isSplit ? schedulingBytes(this.#sent.length, records.length) : records.length - this.#sent.length;
+        if (bytes > 0) sender?.expanded?.(bytes);
         this.#records = records;
       } catch (refusal) {
         this.#failure = refusal;

@@ -19,12 +19,20 @@ export interface PrepareRules extends RecordRules {
 }
 
 /** Scheduled records are copied about this many times on their way into the scheduler's log. */
-export const SCHEDULED_COPIES = 8;
+const SCHEDULED_COPIES = 8;
+
+/**
+ * The memory that is charged for a batch with scheduled records until they are stored. What the client has sent costs
+ * only the copies for splitting it.
+ */
+export function schedulingBytes(sentBytes: number, expandedBytes: number): number {
+  return 2 * sentBytes + SCHEDULED_COPIES * Math.max(0, expandedBytes - sentBytes);
+}
 
 /** The retriable error for a batch that grows by more than its sender may hold. */
 export function noRoomError(): KafkaError {
-  const advice = 'Retry, or send fewer highly compressed batches at a time';
-  return new KafkaError('REQUEST_TIMED_OUT', `too many decompressed records are waiting to be stored. ${advice}`);
+  const advice = 'Retry, or send fewer delayed or highly compressed batches at a time';
+  return new KafkaError('REQUEST_TIMED_OUT', `too many records are waiting to be stored. ${advice}`);
 }
 
 /**
@@ -40,6 +48,15 @@ export function prepare(buffer: Buffer, found: readonly BatchView[], rules: Prep
   if (converted.every((bytes) => bytes === undefined)) return buffer;
   if (converted.length === 1) return converted[0]!;
   return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
+}
+
+/**
+ * Validates a batch that can be written as it is. Returns false if it needs `prepare`, which costs much more.
+ * @throws INVALID_RECORD, INVALID_TIMESTAMP
+ */
+export function checkInPlace(batch: BatchView, rules: PrepareRules): boolean {
+  const work = workOn(batch, rules);
+  return work === 'nothing' || (work === 'check' && batch.compression === 'none' && !checkRecords(batch, rules));
 }
 
 /**
@@ -66,8 +83,7 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
     // Reject the batch before copying it, because the garbage of many rejected batches would add up too.
     const bytes = body?.length ?? 0;
     checkSchedulingBytes(batch, bytes, rules.config);
-    if (bytes - batch.sizeInBytes > (rules.roomBytes ?? Number.POSITIVE_INFINITY) / SCHEDULED_COPIES)
-      throw noRoomError();
+    if (schedulingBytes(batch.sizeInBytes, bytes) > (rules.roomBytes ?? Number.POSITIVE_INFINITY)) throw noRoomError();
     return splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules, (rest) => {
       const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
       return convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules);

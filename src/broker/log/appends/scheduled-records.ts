@@ -5,7 +5,6 @@ import { sealed } from '../../../../protocol/records/builder.ts';
 import { ATTRIBUTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/scheduling.ts';
-import { inlineRecords } from '../../../common/records/inline.ts';
 import type { LogConfig } from '../log-config.ts';
 import { InvalidRecordError } from './invalid-record-error.ts';
 
@@ -71,7 +70,7 @@ export function splitScheduled(
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
-  let keptFrom = 0;
+  let [keptFrom, takenFrom, count] = [0, 0, 0];
   let keptMaxTimestamp: number | bigint = -1;
   let objects = 0;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
@@ -93,22 +92,27 @@ export function splitScheduled(
     if (!cursor.hasUtf8HeaderKeys)
       throw new KafkaError('INVALID_RECORD', 'the header keys of a scheduled record must be valid UTF-8');
     objects += cursor.objects;
-    if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS) {
+    if (count++ === MAX_RECORDS || objects > MAX_OBJECTS) {
       const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `one batch can schedule at most ${limits}`);
     }
-    kept.push(body.subarray(keptFrom, start));
-    taken.push(body.subarray(start, end));
+    checkSchedule(cursor, nowMs, config.maxDelayMs);
+    if (start > keptFrom) {
+      taken.push(body.subarray(takenFrom, keptFrom));
+      kept.push(body.subarray(keptFrom, start));
+      takenFrom = start;
+    }
     keptFrom = end;
   }
+  taken.push(body.subarray(takenFrom, keptFrom));
   kept.push(body.subarray(keptFrom));
-  const rest = new BatchView(sealed(Buffer.concat([headerOf(batch, batch.count - taken.length), ...kept])));
+  const rest = new BatchView(sealed(Buffer.concat([headerOf(batch, batch.count - count), ...kept])));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
   const first = encodeRest(rest);
-  const isUnchanged = first.length === 0 && rest.count === 0 && batch.compression === 'none';
-  const both = isUnchanged ? batch.bytes() : Buffer.concat([first, headerOf(batch, taken.length), ...taken]);
-  checkHeaders(new BatchView(isUnchanged ? both : sealed(both.subarray(first.length))), nowMs, config.maxDelayMs);
+  if (first.length === 0 && rest.count === 0 && batch.compression === 'none') return batch.bytes();
+  const both = Buffer.concat([first, headerOf(batch, count), ...taken]);
+  sealed(both.subarray(first.length));
   return both;
 }
 
@@ -120,19 +124,17 @@ function headerOf(batch: BatchView, count: number): Buffer {
   return header;
 }
 
-function checkHeaders(scheduled: BatchView, nowMs: number, maxDelayMs: number): void {
-  for (const { offset, headers } of inlineRecords(scheduled)) {
-    try {
-      const { isDelay, ms } = scheduleOf(headers);
-      const delayMs = isDelay ? ms : ms - nowMs;
-      if (delayMs <= maxDelayMs) continue;
-      throw new KafkaError(
-        'INVALID_RECORD',
-        `a delay of ${delayMs} ms exceeds samsa.scheduler.max.delay.ms (${maxDelayMs})`,
-      );
-    } catch (failure) {
-      if (!(failure instanceof KafkaError)) throw failure;
-      throw new InvalidRecordError('INVALID_RECORD', [{ batchIndex: offset, message: failure.message }]);
-    }
+function checkSchedule(cursor: RecordCursor, nowMs: number, maxDelayMs: number): void {
+  try {
+    const { isDelay, ms } = scheduleOf(cursor.headersWith(SCHEDULE_HEADER_KEYS, 2));
+    const delayMs = isDelay ? ms : ms - nowMs;
+    if (delayMs <= maxDelayMs) return;
+    throw new KafkaError(
+      'INVALID_RECORD',
+      `a delay of ${delayMs} ms exceeds samsa.scheduler.max.delay.ms (${maxDelayMs})`,
+    );
+  } catch (failure) {
+    if (!(failure instanceof KafkaError)) throw failure;
+    throw new InvalidRecordError('INVALID_RECORD', [{ batchIndex: cursor.index, message: failure.message }]);
   }
 }

@@ -1,0 +1,56 @@
+/**
+ * Admits clients' requests to the scheduler by time and by memory (ADR 0126). A waiting request costs nothing but the
+ * batch that its caller holds anyway, and another user's request waits at the scheduler for one batch at most.
+ */
+import { BatchView } from '../../../protocol/records/batch.ts';
+import { TurnBudget } from '../../common/async/scheduler.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { SchedulerRequest } from './records.ts';
+
+/**
+ * What one owner may have in flight to one scheduler partition, which can decide all of it in one turn. A larger
+ * request runs alone.
+ */
+const WINDOW_BYTES = 64 * 1024;
+/** The work for a request and for a record, as bytes of the window. */
+const REQUEST_BYTES = 256;
+const RECORD_BYTES = 64;
+/** Batches above this size run alone in their window, so none is overtaken while it waits for `ALL_LARGE_BYTES`. */
+const LARGE_BYTES = 4 * WINDOW_BYTES;
+/** For all owners together, because a batch is copied several times on its way. */
+const ALL_LARGE_BYTES = 8 * 1024 ** 2;
+
+export class RequestQueue {
+  readonly #turns: TurnBudget;
+  /** By scheduler partition and owner. Idle windows are removed. */
+  readonly #windows = new Map<string, Semaphore>();
+  readonly #large = new Semaphore(() => ALL_LARGE_BYTES);
+
+  constructor(clock: Clock) {
+    this.#turns = new TurnBudget(clock);
+  }
+
+  /** Calls `work` once the owner's earlier requests for the partition have started, and have left room for this one. */
+  async inOrder<T>({ owner, batch }: Partial<SchedulerRequest>, partition: number, work: () => Promise<T>): Promise<T> {
+    // The batch may not have been validated yet.
+    const batchBytes = batch ? batch.length + RECORD_BYTES * Math.max(0, new BatchView(batch).count) : 0;
+    const key = `${partition} ${owner}`;
+    const window = getOrInsert(this.#windows, key, () => new Semaphore(() => WINDOW_BYTES));
+    try {
+      return await window.run(undefined, work, REQUEST_BYTES + batchBytes);
+    } finally {
+      if (window.isIdle && this.#windows.get(key) === window) this.#windows.delete(key);
+    }
+  }
+
+  /**
+   * Calls `send` when there is time and memory for it. This covers one attempt, because a client chooses how long its
+   * request is retried.
+   */
+  attempt<T>({ owner = '', batch }: Partial<SchedulerRequest>, send: () => Promise<T>): Promise<T> {
+    const inTurn = () => this.#turns.call(owner, send);
+    return batch && batch.length > LARGE_BYTES ? this.#large.run(undefined, inTurn, batch.length) : inTurn();
+  }
+}

@@ -1,0 +1,147 @@
+/** Tests that one client's delayed messages cannot take the event loop, memory or a scheduler partition from others. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
+import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
+import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
+import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
+import { startBroker } from '../../../src/index.ts';
+import * as api from '../../support/apis.ts';
+import { RawClient } from '../../support/raw-client.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+const HOUR_MS = 3_600_000;
+const BASE_OFFSETS = [0, SCHEDULER_REQUEST_OFFSET];
+const PLAIN = { timestamp: 1000, key: null, value: null };
+const DELAYED = { ...PLAIN, headers: [{ key: 'samsa-delay-ms', value: Buffer.from(String(HOUR_MS)) }] };
+
+/** Starts a broker whose scheduler is loaded, and has one message for `jobs`. */
+async function start() {
+  const broker = await startBroker();
+  onTestFinished(() => broker.close());
+  onTestFinished(() => void vi.restoreAllMocks());
+  await broker.createTopic('jobs');
+  await broker.produce('jobs', { value: 'first', delayMs: 100 * HOUR_MS });
+  const connect = async () => {
+    const client = await RawClient.connect(broker.port);
+    onTestFinished(() => client.close());
+    return client;
+  };
+  /** Sends one request on a new connection, and resolves with its distinct error codes. */
+  const produce = async (batches: readonly Buffer[], transactionalId: string | null = null) => {
+    const topicData = [{ name: 'jobs', partitionData: batches.map((records) => ({ index: 0, records })) }];
+    const request = { transactionalId, acks: 1, timeoutMs: NEVER_MS, topicData };
+    const { responses } = await (await connect()).request(api.produce, 9, request);
+    return [...new Set(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode))];
+  };
+  return { broker, connect, produce };
+}
+
+/** Returns a function that reports the highest increase of `count` in one turn of the event loop. */
+function mostPerTurn(count: () => number): () => number {
+  let [most, before] = [0, 0];
+  const look = (): void => {
+    most = Math.max(most, count() - before);
+    before = count();
+    timer = setImmediate(look);
+  };
+  let timer = setImmediate(look);
+  onTestFinished(() => clearImmediate(timer));
+  return () => Math.max(most, count() - before);
+}
+
+test.each(BASE_OFFSETS)(
+  'the batches of a request are not all split in one turn (base offset %i)',
+  async (baseOffset) => {
+    const { produce } = await start();
+    // Only splitting checks the header keys, once per scheduled record.
+    const checked = vi.spyOn(RecordCursor.prototype, 'hasUtf8HeaderKeys', 'get');
+    const most = mostPerTurn(() => checked.mock.calls.length);
+    const batch = buildBatch(Array(100).fill({ ...DELAYED, value: Buffer.alloc(1000) }), { baseOffset });
+    expect(await produce(Array(8).fill(batch))).toEqual([ErrorCode.NONE]);
+    expect(most()).toBeLessThanOrEqual(200);
+  },
+);
+
+test.each(BASE_OFFSETS)(
+  'batches reach the scheduler a few at a time, in order (base offset %i)',
+  async (baseOffset) => {
+    const { broker, produce } = await start();
+    const { handle } = MessageScheduler.prototype;
+    let [bytes, mostBytes] = [0, 0];
+    vi.spyOn(MessageScheduler.prototype, 'handle').mockImplementation(function (this: MessageScheduler, at, request) {
+      const size = request.batch?.length ?? 0;
+      bytes += size;
+      mostBytes = Math.max(mostBytes, bytes);
+      return handle.call(this, at, request).finally(() => {
+        bytes -= size;
+      });
+    });
+    const headers = [{ key: 'samsa-deliver-at', value: Buffer.from(String(broker.clock.now() + HOUR_MS)) }];
+    const sizes = Array.from({ length: 30 }, (_, i) => [300_000, 10, 20_000][i % 3]! + i);
+    const batches = sizes.map((size) => buildBatch([{ ...PLAIN, value: Buffer.alloc(size), headers }], { baseOffset }));
+    expect(await produce(batches)).toEqual([ErrorCode.NONE]);
+    expect(mostBytes).toBeLessThan(600_000);
+    await broker.clock.advance(HOUR_MS);
+    const delivered = await broker.waitForRecords('jobs', sizes.length, POLL_TIMEOUT_MS);
+    expect(delivered.map(({ value }) => value!.length)).toEqual(sizes);
+  },
+);
+
+test('a client cannot have any number of uncompressed batches split while the scheduler is slow', async () => {
+  const { broker, produce } = await start();
+  let resume = (): void => {};
+  const slow = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  vi.spyOn(SchedulerClient.prototype, 'request').mockImplementation(() => slow.then(() => 0));
+  const batch = buildBatch([{ ...DELAYED, value: Buffer.alloc(1_000_000) }]);
+  // The last batch shows when the log has seen all the others.
+  const errors = produce([...Array(60).fill(batch), buildBatch([PLAIN])]);
+  await broker.waitForRecords('jobs', 1, POLL_TIMEOUT_MS);
+  resume();
+  expect(await errors).toEqual([ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]);
+});
+
+test("a request for a deleted topic does not hold up its client's later ones", async () => {
+  const { broker, connect, produce } = await start();
+  const handle = vi.spyOn(MessageScheduler.prototype, 'handle');
+  handle.mockRejectedValue(new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', 'loading'));
+  const batch = buildBatch([{ ...DELAYED, value: Buffer.alloc(300_000) }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
+  const errors = produce([batch]);
+  await vi.waitFor(() => expect(handle).toHaveBeenCalled(), { timeout: POLL_TIMEOUT_MS });
+  await (await connect()).request(api.deleteTopics, 5, { topicNames: ['jobs'], timeoutMs: NEVER_MS });
+  expect(await errors).not.toContain(ErrorCode.NONE);
+  handle.mockRestore();
+  await broker.createTopic('jobs');
+  expect(await produce([batch])).toEqual([ErrorCode.NONE]);
+});
+
+test('a transaction that ends while it is being verified does not unload the scheduler partition', async () => {
+  const { connect, produce } = await start();
+  const client = await connect();
+  const transactionalId = 'shop';
+  await client.request(api.findCoordinator, 3, { key: transactionalId, keyType: 1 });
+  const init = () => client.request(api.initProducerId, 2, { transactionalId, transactionTimeoutMs: 600_000 });
+  await expect.poll(init, { timeout: POLL_TIMEOUT_MS }).toMatchObject({ errorCode: ErrorCode.NONE });
+  const { producerId, producerEpoch } = await init();
+  const reverted = vi.spyOn(SchedulerShard.prototype, 'onReverted');
+  const ended = vi.spyOn(MessageScheduler.prototype, 'endTransaction');
+  const { verify } = TransactionVerifier.prototype;
+  vi.spyOn(TransactionVerifier.prototype, 'verify').mockImplementationOnce(async function (
+    this: TransactionVerifier,
+    request,
+  ) {
+    const errors = await verify.call(this, request);
+    await client.request(api.endTxn, 5, { transactionalId, producerId, producerEpoch, committed: false });
+    await vi.waitFor(() => expect(ended).toHaveResolved(), { timeout: POLL_TIMEOUT_MS });
+    return errors;
+  });
+  const producer = { producerId, producerEpoch, baseSequence: 0, isTransactional: true };
+  const batch = buildBatch([DELAYED], { ...producer, baseOffset: SCHEDULER_REQUEST_OFFSET });
+  expect(await produce([batch], transactionalId)).toEqual([ErrorCode.INVALID_PRODUCER_EPOCH]);
+  expect(reverted).not.toHaveBeenCalled();
+});
