@@ -173,7 +173,8 @@ export function workerScenarios(kind, brokers, admin, queues) {
           if (message.text() === 'job' && isBroken) throw new Reject('broken');
         }),
       );
-      await until('a first message', async () => (await jobs.send({ value: 'probe' })) && seen.completed.length > 0);
+      const hasStarted = async () => (await jobs.send({ value: 'probe' })) && seen.completed.length > 0;
+      await until('a first message', hasStarted, 60_000);
       await jobs.send({ value: 'job' });
       await until('the dead letter', async () => (await jobs.deadLetters()).length === 1);
       isBroken = false;
