@@ -138,6 +138,13 @@ describe('the first batch of a transaction', () => {
     await write(log, 1, 0);
   });
 
+  it('is verified again after a marker that keeps the epoch, even if its transaction wrote nothing here', async () => {
+    const { log } = await openLog();
+    begin(log, 0)?.end();
+    await end(log, 0, {});
+    expect(begin(log, 0)?.isVerified).toBe(false);
+  });
+
   it('must have sequence number 0 if the producer uses a new epoch for each transaction', async () => {
     const { log } = await openLog();
     begin(log, 0, 2)?.end();

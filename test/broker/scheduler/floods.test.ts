@@ -145,3 +145,25 @@ test('a transaction that ends while it is being verified does not unload the sch
   expect(await produce([batch], transactionalId)).toEqual([ErrorCode.INVALID_PRODUCER_EPOCH]);
   expect(reverted).not.toHaveBeenCalled();
 });
+
+test('a transaction that stored nothing does not keep the next one in its epoch from being delivered', async () => {
+  const { broker, connect, produce } = await start();
+  const client = await connect();
+  const transactionalId = 'shop';
+  await client.request(api.findCoordinator, 3, { key: transactionalId, keyType: 1 });
+  const init = () => client.request(api.initProducerId, 2, { transactionalId, transactionTimeoutMs: 600_000 });
+  await expect.poll(init, { timeout: POLL_TIMEOUT_MS }).toMatchObject({ errorCode: ErrorCode.NONE });
+  const { producerId, producerEpoch } = await init();
+  const ended = vi.spyOn(MessageScheduler.prototype, 'endTransaction');
+  // The second transaction repeats a batch, which is verified but not stored. EndTxn v3 keeps the epoch.
+  for (const [index, baseSequence] of [0, 0, 1].entries()) {
+    const producer = { producerId, producerEpoch, baseSequence, isTransactional: true };
+    const batch = buildBatch([DELAYED], { ...producer, baseOffset: SCHEDULER_REQUEST_OFFSET });
+    expect(await produce([batch], transactionalId)).toEqual([ErrorCode.NONE]);
+    const end = () => client.request(api.endTxn, 3, { transactionalId, producerId, producerEpoch, committed: true });
+    await expect.poll(end, { timeout: POLL_TIMEOUT_MS }).toMatchObject({ errorCode: ErrorCode.NONE });
+    await vi.waitFor(() => expect(ended).toHaveResolvedTimes(index + 1), { timeout: POLL_TIMEOUT_MS });
+  }
+  await broker.clock.advance(HOUR_MS);
+  expect(await broker.waitForRecords('jobs', 2, POLL_TIMEOUT_MS)).toHaveLength(2);
+});

@@ -264,7 +264,7 @@ export class Appender {
       batch.setPartitionLeaderEpoch(leaderEpoch);
       if (isStamped) batch.setMaxTimestamp('LogAppendTime', nowMs);
       ({ nextOffset } = batch);
-      this.#book(batch);
+      this.#book(batch, leader.transactionVersion);
     }
     this.#log.stageUntil(nextOffset);
     return {
@@ -339,10 +339,10 @@ export class Appender {
     return { pending, info, bytes: last.buffer };
   }
 
-  #book(batch: BatchView): void {
+  #book(batch: BatchView, transactionVersion?: number): void {
     const { sizeInBytes, lastOffset, maxTimestamp } = batch;
     this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
-    const aborted = this.#log.producers.apply(batch);
+    const aborted = this.#log.producers.apply(batch, transactionVersion);
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 

@@ -134,13 +134,14 @@ export class ProducerState {
   /**
    * Updates the producer state for a batch that is in the log or is about to be written. The batch's offsets must be
    * final.
+   * @param transactionVersion as in `TransactionRules`
    * @returns the transaction that the batch aborted, if any, so that it can be added to the transaction index
    */
-  apply(batch: BatchView): AbortedTransaction | undefined {
+  apply(batch: BatchView, transactionVersion = 0): AbortedTransaction | undefined {
     this.#endOffset = batch.nextOffset;
     const { producerId } = batch;
     if (producerId < 0) return undefined;
-    if (batch.isTransactional) this.#checks.verifications.onAppended(batch);
+    if (batch.isTransactional) this.#checks.verifications.onAppended(batch, transactionVersion);
     if (batch.isControl) return this.#applyMarker(batch);
     const entry = this.#entry(producerId);
     setEpoch(entry, batch.producerEpoch);

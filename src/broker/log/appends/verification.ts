@@ -86,13 +86,20 @@ export class Verifications {
     return begun;
   }
 
-  /** Called after a transactional batch has been appended. */
-  onAppended({ producerId, producerEpoch, isControl }: BatchView): void {
+  /**
+   * Called after a transactional batch has been appended.
+   * @param transactionVersion that of a marker, or 0 if it is unknown
+   */
+  onAppended({ producerId, producerEpoch, isControl }: BatchView, transactionVersion: number): void {
     const running = this.#byProducer.get(integerKey(producerId));
     if (running === undefined) return;
-    // A marker carries the epoch of the producer's next transaction, whose verification may already be in progress.
+    // From version 2 onwards, a marker carries the epoch of the producer's next transaction, whose verification may
+    // already have begun. An older marker keeps the epoch, so a finished verification belongs to the ended transaction.
     const isOfNext = (each: Verification): boolean =>
-      isControl && each.addsPartition && each.producerEpoch === producerEpoch;
+      isControl &&
+      each.addsPartition &&
+      each.producerEpoch === producerEpoch &&
+      (transactionVersion >= 2 || !each.isVerified);
     this.#keep(
       integerKey(producerId),
       running.filter((each) => each.producerEpoch > producerEpoch || isOfNext(each)),
