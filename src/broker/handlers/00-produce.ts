@@ -364,6 +364,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   }
 
   respond(baseOffset: number, errorMessage: string | null): void {
+    this.#releaseMemory();
     this.response = { index: this.index, errorCode: ErrorCode.NONE, baseOffset, errorMessage };
     this.produce.responded();
   }

@@ -1,6 +1,6 @@
 /**
- * Admits clients' requests to the scheduler by time and by memory (ADR 0126). A waiting request costs nothing but the
- * batch that its caller holds anyway, and another user's request waits at the scheduler for one batch at most.
+ * Admits clients' requests to the scheduler by time and by memory (ADR 0126). The caller is charged for each waiting
+ * request, and another user's request waits at the scheduler for one batch at most.
  */
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { TurnBudget } from '../../common/async/scheduler.ts';

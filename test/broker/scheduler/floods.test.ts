@@ -8,6 +8,7 @@ import { TransactionVerifier } from '../../../src/broker/replication/transaction
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
+import { FairPool } from '../../../src/common/collections/fair-pool.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -104,6 +105,15 @@ test('a client cannot have any number of uncompressed batches split while the sc
   await broker.waitForRecords('jobs', 1, POLL_TIMEOUT_MS);
   resume();
   expect(await errors).toEqual([ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]);
+});
+
+test.each(BASE_OFFSETS)('a waiting batch is charged however small it is (base offset %i)', async (baseOffset) => {
+  const { produce } = await start();
+  const taken = vi.spyOn(FairPool.prototype, 'tryTake');
+  const released = vi.spyOn(FairPool.prototype, 'release');
+  expect(await produce(Array(3).fill(buildBatch([DELAYED], { baseOffset })))).toEqual([ErrorCode.NONE]);
+  const large = ({ mock }: typeof taken | typeof released) => mock.calls.filter(([, bytes]) => bytes >= 4096);
+  expect([large(taken).length, large(released).length]).toEqual([3, 3]);
 });
 
 test("a request for a deleted topic does not hold up its client's later ones", async () => {

@@ -17,6 +17,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
 import type { AppendInfo } from '../../log/appends/appender.ts';
+import { WAITING_BYTES } from '../../log/appends/prepare.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { mayDoToCluster } from '../access/access.ts';
 import type { PartitionWrite, ProduceCall } from './partition-write.ts';
@@ -77,6 +78,7 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
     }
   } else if (isSchedulerRequest(records)) {
     const partition = write.authorize(topic);
+    write.expanded?.(WAITING_BYTES);
     serveClient(partition, write.checkBatch(partition, records), write.produce).then(
       (result) => write.respond(result, null),
       (thrown) => write.refused(thrown),

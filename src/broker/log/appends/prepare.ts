@@ -20,13 +20,15 @@ export interface PrepareRules extends RecordRules {
 
 /** Scheduled records are copied about this many times on their way into the scheduler's log. */
 const SCHEDULED_COPIES = 8;
+/** The objects, promises and closures of a batch that waits for the scheduler, however small the batch is. */
+export const WAITING_BYTES = 4096;
 
 /**
  * The memory that is charged for a batch with scheduled records until they are stored. What the client has sent costs
  * only the copies for splitting it.
  */
 export function schedulingBytes(sentBytes: number, expandedBytes: number): number {
-  return 2 * sentBytes + SCHEDULED_COPIES * Math.max(0, expandedBytes - sentBytes);
+  return WAITING_BYTES + 2 * sentBytes + SCHEDULED_COPIES * Math.max(0, expandedBytes - sentBytes);
 }
 
 /** The retriable error for a batch that grows by more than its sender may hold. */
