@@ -4,7 +4,10 @@
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
 import type { ServingContext } from '../handlers/context.ts';
 import type { Handler, Pieces } from '../handlers/handler.ts';
 import type { RequestContext } from '../handlers/request-context.ts';
@@ -26,6 +29,8 @@ const MAX_ELEMENTS_OF_CHANGES = 50_000;
 const MAX_ELEMENTS_UNDIVIDED = 100_000;
 /** The number of entries in each piece of a split request. Handling one entry takes a few microseconds at most. */
 const PIECE_ENTRIES = 500;
+/** How often one request can have the same thing described. Apache Kafka has no limit. */
+const MAX_DESCRIPTIONS = 3;
 
 /**
  * Handles a large request by splitting it into smaller pieces and merging their responses, if its API supports
@@ -33,12 +38,14 @@ const PIECE_ENTRIES = 500;
  */
 export async function handleLarge<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
-  request: Request,
+  received: Request,
   elements: number,
   slices: Slices,
   context: RequestContext,
   broker: Context,
 ): Promise<HandlerResponse> {
+  const { describes } = handler;
+  const request = describes === undefined ? received : await slices.run(withFewRepetitions(received, describes));
   const pieces = handler.pieces?.filter(({ entries }) => arrayIn(request, entries[0]!).length > 0) ?? [];
   const isDivided = pieces.length > 0 && elements >= (pieces[0]?.fromElements ?? 0);
   const refusal = refusalOf(handler, elements, isDivided);
@@ -64,6 +71,52 @@ export async function handleLarge<Context extends ServingContext>(
     }
   }
   return joined;
+}
+
+/**
+ * Drops the entries that ask for a description too often, even under repeated parents. Yields after each entry.
+ * @param paths see `Handler.describes`
+ */
+export function* withFewRepetitions(
+  request: Request,
+  paths: readonly Pieces['entries'][],
+): Generator<undefined, Request> {
+  // Parents are numbered, so that a long name is not copied into the key of each of its entries.
+  const parents = new Map<string, number>();
+  const counts = new Map<string, number>();
+  function* trim<T>(struct: T, [field, ...inner]: Pieces['entries'], parent: number): Generator<undefined, T> {
+    const entries = arrayIn(struct, field!);
+    const kept: unknown[] = [];
+    for (const entry of entries) {
+      const key = `${parent} ${textKey(nameOf(entry))}`;
+      // A null array asks for everything, so its parent counts as an entry.
+      if (inner.length > 0 && Array.isArray(Object(entry)[inner[0]!])) {
+        kept.push(
+          yield* trim(
+            entry,
+            inner,
+            getOrInsert(parents, key, () => parents.size + 1),
+          ),
+        );
+      } else {
+        const count = (counts.get(key) ?? 0) + 1;
+        counts.set(key, count);
+        if (count <= MAX_DESCRIPTIONS) kept.push(entry);
+      }
+      yield;
+    }
+    return entries.every((entry, at) => entry === kept[at]) ? struct : { ...struct, [field!]: kept };
+  }
+  let trimmed = request;
+  for (const path of paths) trimmed = yield* trim(trimmed, path, 0);
+  return trimmed;
+}
+
+/** What an entry refers to. Its other fields are ignored, because a client could vary them. */
+function nameOf(entry: unknown): string {
+  if (typeof entry !== 'object') return String(entry);
+  const { groupId, topicId = ZERO_UUID, name, topicName } = Object(entry);
+  return groupId ?? (topicId === ZERO_UUID ? (name ?? topicName ?? '') : topicId);
 }
 
 function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDivided: boolean): KafkaError | undefined {

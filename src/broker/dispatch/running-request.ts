@@ -10,11 +10,12 @@ import { Writer } from '../../../protocol/wire/writer.ts';
 import { type Slices, TURN_MS } from '../../common/async/scheduler.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
 import type { FrameHandler, FrameResponse } from '../../common/net/connection.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { isOnlyForNodes, rejection } from '../handlers/access/access.ts';
 import type { ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import type { RequestContext } from '../handlers/request-context.ts';
-import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS } from './large-requests.ts';
+import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS, withFewRepetitions } from './large-requests.ts';
 import type { ObservedRequest } from './observation.ts';
 import type { ApiStats, RequestStats } from './request-stats.ts';
 
@@ -183,7 +184,11 @@ export class RunningRequest<Context extends ServingContext> {
 
   #callHandler(request: Request): Handled {
     const { handler } = this.#served;
-    if (this.#elements === 0) return handler.handle(request, this.#context, this.#broker);
+    if (this.#elements === 0) {
+      const asked =
+        handler.describes === undefined ? request : runToEnd(withFewRepetitions(request, handler.describes));
+      return handler.handle(asked, this.#context, this.#broker);
+    }
     return handleLarge(handler, request, this.#elements, this.#slices(), this.#context, this.#broker);
   }
 

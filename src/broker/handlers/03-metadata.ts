@@ -27,6 +27,7 @@ const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicResponse>>(
 export const metadata = handler({
   api: METADATA,
   access: 'byHandler',
+  describes: [['topics']],
   pieces: [
     {
       entries: ['topics'],

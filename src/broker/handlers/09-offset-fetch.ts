@@ -30,6 +30,10 @@ interface WantedTopic {
 export const offsetFetch = handler({
   api: OFFSET_FETCH,
   access: 'byHandler',
+  describes: [
+    ['groups', 'topics', 'partitionIndexes'],
+    ['topics', 'partitionIndexes'],
+  ],
   pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], responses: ['groups', 'topics', 'partitions'] }],
 
   async handle(request, context, broker) {

@@ -19,6 +19,7 @@ const DEAD = 'Dead';
 export const describeGroups = handler({
   api: DESCRIBE_GROUPS,
   access: 'byHandler',
+  describes: [['groups']],
   pieces: [{ entries: ['groups'], responses: ['groups'] }],
 
   async handle(request, context, broker) {

@@ -14,6 +14,7 @@ import type { RequestContext } from './request-context.ts';
 export const describeProducers = handler({
   api: DESCRIBE_PRODUCERS,
   access: 'byHandler',
+  describes: [['topics', 'partitionIndexes']],
   pieces: [{ entries: ['topics', 'partitionIndexes'], responses: ['topics', 'partitions'] }],
 
   handle: ({ topics }, context, broker) => ({

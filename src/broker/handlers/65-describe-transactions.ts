@@ -12,6 +12,7 @@ import type { RequestContext } from './request-context.ts';
 export const describeTransactions = handler({
   api: DESCRIBE_TRANSACTIONS,
   access: 'byHandler',
+  describes: [['transactionalIds']],
   pieces: [{ entries: ['transactionalIds'], responses: ['transactionStates'] }],
 
   async handle({ transactionalIds }, context, broker) {

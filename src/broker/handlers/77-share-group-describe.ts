@@ -7,6 +7,7 @@ import { describeEach } from './shared/described-groups.ts';
 export const shareGroupDescribe = handler({
   api: SHARE_GROUP_DESCRIBE,
   access: 'byHandler',
+  describes: [['groupIds']],
   pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 
   async handle(request, context, broker) {

@@ -14,6 +14,7 @@ const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1 } as const;
 export const streamsGroupDescribe = handler({
   api: STREAMS_GROUP_DESCRIBE,
   access: 'byHandler',
+  describes: [['groupIds']],
   pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 
   async handle(request, context, broker) {

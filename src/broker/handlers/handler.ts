@@ -50,6 +50,11 @@ export interface Handler<
    */
   readonly pieces?: readonly Pieces<Req>[];
   /**
+   * For an API that only reads: the paths of nested arrays that lead to what it describes, like `Pieces.entries`. A
+   * description can be far larger than its name, so the dispatcher drops all but the first few repetitions of an entry.
+   */
+  readonly describes?: readonly (readonly string[])[];
+  /**
    * An optional precondition check, which rejects the request by throwing. Brokers also call it before they forward a
    * request.
    */

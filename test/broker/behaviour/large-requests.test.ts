@@ -2,6 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../protocol/schema/65-describe-transactions.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../protocol/schema/69-consumer-group-describe.ts';
+import { SHARE_GROUP_DESCRIBE } from '../../../protocol/schema/77-share-group-describe.ts';
+import { STREAMS_GROUP_DESCRIBE } from '../../../protocol/schema/89-streams-group-describe.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { handleLarge } from '../../../src/broker/dispatch/large-requests.ts';
 import { offsetFetch } from '../../../src/broker/handlers/09-offset-fetch.ts';
@@ -169,5 +175,42 @@ describe('a request with thousands of entries', () => {
     const created = await client.request(api.createTopics, 7, { topics });
     expect(new Set(created.topics.map(({ errorCode }) => errorCode))).toEqual(new Set([ErrorCode.POLICY_VIOLATION]));
     expect((await client.request(api.metadata, 12, { topics: null })).topics).toEqual([]);
+  });
+});
+
+describe('a request that repeats what it asks to have described', () => {
+  // The last request is large enough to be split.
+  it.each([
+    [2, 2],
+    [100, 3],
+    [2500, 3],
+  ])('%i times gets %i descriptions, and one of everything else', async (times, expected) => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.createTopics, 7, orders);
+    await client.request(api.findCoordinator, 3, { key: 'a', keyType: 0 });
+    const repeated = <T>(entry: T, other: T): T[] => [...Array.from({ length: times }, () => entry), other];
+    const groupIds = repeated('a', 'b');
+    const topic = (name: string, partitionIndexes: number[]) => ({ name, partitionIndexes });
+    const partitionsOf = ({ topics }: { topics: readonly { partitions: readonly unknown[] }[] }) =>
+      topics.flatMap(({ partitions }) => partitions);
+    const producers = (topics: ReturnType<typeof topic>[]) => client.request(api.describeProducers, 0, { topics });
+    const offsets = [offsetFetchRequest, offsetFetchResponse] as const;
+    const groups = groupIds.map((groupId, at) => ({ groupId, memberEpoch: at, topics: null }));
+    const topics = [topic('orders', repeated(0, 1))];
+    const described = {
+      partitions: partitionsOf(await producers(topics)),
+      topics: partitionsOf(await producers(repeated(topic('orders', [0]), topic('other', [0])))),
+      metadata: (await client.request(api.metadata, 12, { topics: repeated({ name: 'orders' }, { name: '!' }) }))
+        .topics,
+      offsets: partitionsOf(await client.request(offsets, 7, { groupId: 'a', topics })),
+      allOffsets: (await client.request(offsets, 9, { groups })).groups,
+      shareOffsets: (await client.request(DESCRIBE_SHARE_GROUP_OFFSETS, 0, { groups })).groups,
+      classic: (await client.request(DESCRIBE_GROUPS, 5, { groups: groupIds })).groups,
+      consumer: (await client.request(CONSUMER_GROUP_DESCRIBE, 0, { groupIds })).groups,
+      share: (await client.request(SHARE_GROUP_DESCRIBE, 1, { groupIds })).groups,
+      streams: (await client.request(STREAMS_GROUP_DESCRIBE, 0, { groupIds })).groups,
+      transactions: (await client.request(DESCRIBE_TRANSACTIONS, 0, { transactionalIds: groupIds })).transactionStates,
+    };
+    for (const [name, entries] of Object.entries(described)) expect(entries.length, name).toBe(expected + 1);
   });
 });
