@@ -20,7 +20,7 @@ import {
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
-import type { Store } from '../../common/storage/store.ts';
+import { type Store, StoreError } from '../../common/storage/store.ts';
 import { Account, type AccountResult, deletedBefore } from '../copy/account.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
@@ -269,7 +269,7 @@ async function takePass(
   const [refusal] = passes.refusals.values();
   if (refusal !== undefined) record(`${someOf(passes.refusals.keys())} cannot be restored: ${refusal}`);
   const archived = archivedTopics(included);
-  await checkSchemas(archive, archived, options.signal, record);
+  await checkSchemas(archive, archived, options.signal, record, warn);
   const delayedMessages = hasScheduler(included) ? 0 : pending;
   const backup = {
     id: backupId(timeMs),
@@ -294,11 +294,19 @@ async function takePass(
 }
 
 /** Reads the archived schemas as a restore would. Their log keeps growing, even if the cluster compacts its own. */
-async function checkSchemas(archive: Archive, topics: readonly ArchivedTopic[], signal: AbortSignal, warn: Warn) {
+async function checkSchemas(
+  archive: Archive,
+  topics: readonly ArchivedTopic[],
+  signal: AbortSignal,
+  record: Warn,
+  warn: Warn,
+) {
   for (const topic of topics.filter(({ role }) => role === 'schemas')) {
     await schemaRecordsIn(partitionOf(archive, topic, 0), signal).catch((failure: Error) => {
       signal.throwIfAborted();
-      warn(`the schemas cannot be restored: ${failure.message}. To copy them afresh, back up with --full`);
+      // An outage of the store says nothing about the backup.
+      if (failure instanceof StoreError) return warn(`the archived schemas could not be checked: ${failure.message}`);
+      record(`the schemas cannot be restored: ${failure.message}. To copy them afresh, back up with --full`);
     });
   }
 }

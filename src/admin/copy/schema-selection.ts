@@ -13,6 +13,8 @@ export interface SchemaScope {
   readonly selectsTopic: ((topic: string) => boolean) | undefined;
   /** Whether a subject that the destination already has came from this source. */
   readonly isCopy: (subject: string) => boolean;
+  /** Whether a version came from this source, which may have compacted it away since. */
+  readonly isCopiedVersion?: (identity: string) => boolean;
   /** Whether the global mode is copied too. A source is often made read-only for a migration. */
   readonly copiesMode: boolean;
 }
@@ -23,6 +25,10 @@ export interface SchemaSelection {
   readonly subjects: readonly string[];
   /** The subjects for which `isCopy` must be false once the records are applied. */
   readonly released: readonly string[];
+  /** The identities of the versions that `subjects` have at the source. */
+  readonly copiedVersions: readonly string[];
+  /** The identities of the versions that `records` delete permanently. */
+  readonly removedVersions: readonly string[];
   /** One sentence for each kind of record that is left out. */
   readonly notCopied: readonly string[];
 }
@@ -47,7 +53,7 @@ const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
-  { selectsTopic, isCopy, copiesMode }: SchemaScope,
+  { selectsTopic, isCopy, isCopiedVersion, copiesMode }: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
   const entries = yield* entriesOf(source);
   const latest = byKey(entries);
@@ -65,7 +71,7 @@ export function* selectSchemas(
   );
   for (const { subject, identity } of versions) {
     // A version that the source never had was registered here, whoever used the name first.
-    if (!known.has(identity) || !isCopy(subject!)) own.add(subject!);
+    if (!(known.has(identity) || isCopiedVersion?.(identity)) || !isCopy(subject!)) own.add(subject!);
     yield;
   }
   for (const { subject, version, record } of versions)
@@ -107,6 +113,12 @@ export function* selectSchemas(
     if (subject !== null && (own.has(subject) || !inUse.has(subject)) && isCopy(subject)) released.add(subject);
     yield;
   }
+  const subjects = new Set([...selected].filter((subject) => inUse.has(subject) && !own.has(subject)));
+  const followed = versions.filter(
+    ({ record: { key }, subject }) => latest.has(key) && !skipped.has(key) && !own.has(subject!),
+  );
+  // `addSchemas` replaces only what it finds in the source's history, so restore what compaction has removed from that.
+  const history = [...followed.filter(({ identity }) => isCopiedVersion?.(identity)), ...entries];
   const sentences = [
     [unselected, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
     [
@@ -119,8 +131,14 @@ export function* selectSchemas(
     ],
   ] as const;
   return {
-    records: [...entries.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
-    subjects: [...selected].filter((subject) => inUse.has(subject) && !own.has(subject)),
+    records: [...history.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
+    subjects: [...subjects],
+    copiedVersions: [...latest.values()]
+      .filter(({ type, subject, record }) => type === 'SCHEMA' && record.value && subjects.has(subject!))
+      .map(({ identity }) => identity),
+    removedVersions: followed
+      .filter(({ record }) => !latest.get(record.key)!.record.value)
+      .map(({ identity }) => identity),
     released: [...released],
     notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
   };

@@ -1,5 +1,5 @@
 /**
- * Lists the ACLs, groups, configs and subjects that a mirror has created, so that it can tell them from this cluster's
+ * Lists the ACLs, groups, configs, subjects and schema versions that a mirror has created, so that it can tell them from this cluster's
  * own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An entry is added before
  * its item is created, and removed after the item is deleted.
  */
@@ -50,7 +50,10 @@ export class Ledger {
     const added = (await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash));
     if (added.length === 0 && this.#stored[0] !== undefined) return;
     if (this.#hashes.size + added.length > MAX_ENTRIES) {
-      throw new KafkaError('POLICY_VIOLATION', `a mirror copies at most ${MAX_ENTRIES} ACLs, groups and subjects`);
+      throw new KafkaError(
+        'POLICY_VIOLATION',
+        `a mirror copies at most ${MAX_ENTRIES} ACLs, groups, subjects and schemas`,
+      );
     }
     await this.#store([...new Set([...this.#hashes, ...added])]);
   }

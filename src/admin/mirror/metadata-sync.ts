@@ -12,12 +12,13 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { runInSlices } from '../copy/limits.ts';
-import { selectSchemas } from '../copy/schema-selection.ts';
+import { type SchemaSelection, selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
@@ -255,18 +256,24 @@ export class MetadataSync {
       const ledger = this.#ledger;
       const item = (subject: string): string => JSON.stringify(['subject', subject]);
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
-      const { records, subjects, released, notCopied } = await runInSlices(
-        source,
-        selectSchemas(await readSchemas(source, topic), await readSchemas(destination, localSchemasTopic), {
-          selectsTopic: isWhole ? undefined : selectsTopic(definition),
-          // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
-          isCopy: (subject) => ledger.has(item(subject)),
-          copiesMode: false,
-        }),
-      );
-      await ledger.add(subjects.map(item));
-      await addSchemas(destination, records, localSchemasTopic);
-      await ledger.remove(released.map(item));
+      const versionItem = (identity: string): string => JSON.stringify(['version', identity]);
+      const scope = {
+        selectsTopic: isWhole ? undefined : selectsTopic(definition),
+        // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
+        isCopy: (subject: string) => ledger.has(item(subject)),
+        isCopiedVersion: (identity: string) => ledger.has(versionItem(identity)),
+        copiesMode: false,
+      };
+      const records = await readSchemas(source, topic);
+      let selection!: SchemaSelection;
+      const select = async (local: readonly SchemaRecord[]) => {
+        selection = await runInSlices(source, selectSchemas(records, local, scope));
+        await ledger.add([...selection.subjects.map(item), ...selection.copiedVersions.map(versionItem)]);
+        return selection.records;
+      };
+      await addSchemas(destination, select, localSchemasTopic);
+      const { subjects, released, removedVersions, notCopied } = selection;
+      await ledger.remove([...released.map(item), ...removedVersions.map(versionItem)]);
       this.#schemas = { endOffsets, subjects: subjects.length, notes: notCopied };
     }
     notes.push(...this.#schemas.notes);

@@ -117,7 +117,7 @@ export class MirrorFetcher {
         partition,
         known?.isCurrent
           ? known
-          : new PartitionCopy(partition, mirror.source, this.#ports, storeGap, this.#paceSegment),
+          : new PartitionCopy(partition, mirror.source, this.#ports, storeGap, this.#paceSegment, this.#closing.signal),
       );
     }
     void this.#lookUpLeaders();

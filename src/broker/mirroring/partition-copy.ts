@@ -56,6 +56,7 @@ export class PartitionCopy {
   readonly #scheduler: BrokerPorts['scheduler'];
   readonly #storeGap: StoreGap;
   readonly #paceSegment: () => Promise<void>;
+  readonly #closing: AbortSignal;
   #leader: SourceLeader | undefined;
   #sourceStartOffset = 0;
   /** The end of the last gap that was stored. */
@@ -69,6 +70,7 @@ export class PartitionCopy {
   /**
    * @param storeGap records offsets that the source has deleted, from `from` up to but excluding `to`
    * @param paceSegment pauses after an append that needed a segment for little or no data
+   * @param closing ends the copy, even in the middle of a response
    */
   constructor(
     partition: Partition,
@@ -76,7 +78,9 @@ export class PartitionCopy {
     { clock, loggers, buffers, scheduler }: BrokerPorts,
     storeGap: StoreGap,
     paceSegment: () => Promise<void>,
+    closing: AbortSignal,
   ) {
+    this.#closing = closing;
     this.#paceSegment = paceSegment;
     this.#storeGap = storeGap;
     this.partition = partition;
@@ -94,7 +98,7 @@ export class PartitionCopy {
   }
 
   get isCurrent(): boolean {
-    return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
+    return !this.#closing.aborted && this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
   }
 
   /**
@@ -199,16 +203,19 @@ export class PartitionCopy {
   async #append(records: Buffer, offsetCount: number): Promise<void> {
     if (!this.isCurrent) return;
     const { segmentCount } = this.partition.log;
-    await new Promise((appended, refused) =>
-      this.partition.startMirrorOperation('append', records, { appended, refused }),
-    );
-    // The source can also force new segments with its timestamps and `segment.ms`.
-    const { log } = this.partition;
-    const hasRolled = log.segmentCount > segmentCount;
-    if ((hasRolled && records.length < SMALL_APPEND_BYTES) || offsetCount > MAX_APPEND_OFFSETS / 4)
-      await this.#paceSegment();
-    const pauses = hasRolled ? Math.floor(log.producers.size / PRODUCERS_PER_PAUSE) : 0;
-    for (let paused = 0; paused < pauses && this.isCurrent; paused++) await this.#paceSegment();
+    try {
+      await new Promise((appended, refused) =>
+        this.partition.startMirrorOperation('append', records, { appended, refused }),
+      );
+    } finally {
+      // The source can also force new segments with its timestamps and `segment.ms`, even for an append that is refused.
+      const { log } = this.partition;
+      const hasRolled = log.segmentCount > segmentCount;
+      if ((hasRolled && records.length < SMALL_APPEND_BYTES) || offsetCount > MAX_APPEND_OFFSETS / 4)
+        await this.#paceSegment();
+      const pauses = hasRolled ? Math.floor(log.producers.size / PRODUCERS_PER_PAUSE) : 0;
+      for (let paused = 0; paused < pauses && this.isCurrent; paused++) await this.#paceSegment();
+    }
   }
 
   /** Stores a gap before the log is extended past it, after which it could no longer be detected. */

@@ -30,7 +30,9 @@ import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mi
 import { MirrorPartitionWriter, sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import * as mirrorSteps from '../../../src/broker/log/appends/mirror-batches.ts';
+import { MirrorLimits } from '../../../src/broker/log/appends/mirror-limits.ts';
 import { Log } from '../../../src/broker/log/log.ts';
+import { PartitionCopy } from '../../../src/broker/mirroring/partition-copy.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { decodeCopy, schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -44,7 +46,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { InlineExecutor, runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
 import { formatManifest, keyOf } from '../../../src/common/storage/manifest.ts';
-import { bytesSource } from '../../../src/common/storage/store.ts';
+import { bytesSource, StoreError } from '../../../src/common/storage/store.ts';
 import * as api from '../../support/apis.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import { AUTHORIZER, Sites, signal } from './sites.ts';
@@ -979,4 +981,55 @@ it('a restore from tiered storage warns if leaders have uploaded different histo
   };
   expect([await warningsAfter(0, 0, 99), await warningsAfter(1, 100, 199)]).toEqual([[], []]);
   expect(await warningsAfter(2, 150, 219)).toEqual([expect.stringContaining('several histories of a-0')]);
+});
+
+it('a mirror also pauses after a segment whose first append is refused', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a', configs: { 'segment.ms': '1' } }));
+  const producer = new Producer(old.cluster);
+  await world.finish(producer.send('a', [{ value: 'first' }]));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const { log } = world.nodes[1]!.broker.replicas.get({ topic: 'a', partition: 0 });
+  vi.spyOn(log.producers, 'size', 'get').mockReturnValue(290_000);
+  const admit = vi.spyOn(MirrorLimits.prototype, 'admit').mockImplementationOnce(() => {
+    throw new KafkaError('POLICY_VIOLATION', 'too many producers');
+  });
+  onTestFinished(() => admit.mockRestore());
+  await world.finish(producer.send('a', [{ value: 'second' }]));
+  await world.run(10_000);
+  expect([log.segmentCount, log.logEndOffset]).toEqual([2, 1]);
+  await world.until('all is copied', () => log.logEndOffset === 2, 60_000);
+});
+
+it('a stopped mirror does not create the rest of the segments that it was pacing', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const { log } = world.nodes[1]!.broker.replicas.get({ topic: 'a', partition: 0 });
+  vi.spyOn(log.producers, 'size', 'get').mockReturnValue(290_000);
+  const records = buildBatch([{ timestamp: 0, key: null, value: null }]);
+  records.writeBigInt64BE(12n * 2n ** 31n);
+  const { take } = PartitionCopy.prototype;
+  const hostile = vi.spyOn(PartitionCopy.prototype, 'take').mockImplementationOnce(function (this: PartitionCopy) {
+    return take.call(this, 0, { records, highWatermark: 12 * 2 ** 31 + 1, logStartOffset: 0 });
+  });
+  onTestFinished(() => hostile.mockRestore());
+  await world.until('a segment is added', () => log.segmentCount === 2, 10_000);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  await world.run(30_000);
+  expect(log.segmentCount).toBe(2);
+});
+
+it('a backup does not record a passing failure to read its schemas as an omission', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.finish(addSchemas(old.cluster, [{ key: '{"keytype":"CONFIG"}', value: '{}' }]));
+  const outage = new StoreError('unreachable', 'the store is down');
+  const read = vi.spyOn(Archive.prototype, 'readSegment').mockRejectedValueOnce(outage);
+  onTestFinished(() => read.mockRestore());
+  await world.backUp(old);
+  expect(read).toHaveBeenCalled();
+  expect((await world.restore(fresh)).warnings).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** A mirror makes its copies equal to the source whatever it missed, and leaves everything else alone. */
 
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { deleteAcls } from '../../../src/admin/acls.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
@@ -8,6 +8,7 @@ import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { Ledger } from '../../../src/admin/mirror/ledger.ts';
 import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
@@ -205,4 +206,48 @@ it("a subject in the ledger is this cluster's own if it has a version that the s
   const applied = (local: SchemaRecord) => runToEnd(selectSchemas(source, [local], scope)).records;
   expect(applied(schema('pay-value', 1))).toEqual(source);
   expect(applied(schema('pay-value', 1, { schema: '"long"' }))).toEqual([]);
+});
+
+it('a copied subject keeps following a source that has compacted away one of its versions', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: '_schemas', partition: 0 };
+  const first = schema('pay-value', 1);
+  const second = {
+    key: JSON.stringify({ ...JSON.parse(first.key), version: 2 }),
+    value: JSON.stringify({ ...JSON.parse(first.value!), version: 2, id: 2 }),
+  };
+  await register(world, old, [first, second]);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  const later = [{ ...first, value: null }, GLOBAL_CONFIG];
+  await world.finish(appendAt(old.cluster, place, 2, later));
+  // Like compaction, this removes the first version and keeps its tombstone.
+  world.nodes[0]!.broker.replicas.get(place).moveLogStart(1, 'the mirror');
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  await world.finish(appendAt(old.cluster, place, 4, [deletion('pay-value')]));
+  await world.promote(fresh);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([first, second, ...later, deletion('pay-value')]);
+});
+
+it('a source cannot delete a subject that this cluster registers during a sync', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: '_schemas', partition: 0 };
+  const [copied, own] = [schema('orders-value', 1), schema('pay-value', 2)];
+  await register(world, old, [copied]);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const { add } = Ledger.prototype;
+  let isRegistered = false;
+  // Subjects are added to the ledger after they are selected, and before their records are appended.
+  const spy = vi.spyOn(Ledger.prototype, 'add').mockImplementation(async function (this: Ledger, items) {
+    if (!isRegistered && items.includes('["subject","orders-value"]'))
+      isRegistered = await appendAt(fresh.cluster, place, 1, [own]);
+    return add.call(this, items);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.finish(appendAt(old.cluster, place, 1, [deletion('pay-value')]));
+  await world.promote(fresh);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([copied, own]);
 });
