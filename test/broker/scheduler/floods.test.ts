@@ -112,7 +112,7 @@ test.each(BASE_OFFSETS)('a waiting batch is charged however small it is (base of
   const taken = vi.spyOn(FairPool.prototype, 'tryTake');
   const released = vi.spyOn(FairPool.prototype, 'release');
   expect(await produce(Array(3).fill(buildBatch([DELAYED], { baseOffset })))).toEqual([ErrorCode.NONE]);
-  const large = ({ mock }: typeof taken | typeof released) => mock.calls.filter(([, bytes]) => bytes >= 4096);
+  const large = ({ mock }: typeof taken | typeof released) => mock.calls.filter(([, bytes = 0]) => bytes >= 4096);
   expect([large(taken).length, large(released).length]).toEqual([3, 3]);
 });
 
