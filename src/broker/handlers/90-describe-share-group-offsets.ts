@@ -18,7 +18,7 @@ interface Topic {
 export const describeShareGroupOffsets = handler({
   api: DESCRIBE_SHARE_GROUP_OFFSETS,
   access: 'byHandler',
-  describes: [['groups', 'topics', 'partitions']],
+  describes: [['groups']],
   pieces: [
     {
       entries: ['groups', 'topics', 'partitions'],
