@@ -14,6 +14,7 @@ import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
+import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
@@ -373,7 +374,7 @@ async function send(
       : await ports.executor
           .run(compressionJob, { batch: plain, compression }, { client: dead.group.client })
           .catch(() => plain);
-  const batch = packed.length < plain.length ? Buffer.from(packed.buffer, packed.byteOffset, packed.length) : plain;
+  const batch = packed.length < plain.length ? bufferOf(packed) : plain;
   const counts = dead.group.deadLetters;
   const topic = ports.image().topicsByName.get(name);
   if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);

@@ -252,6 +252,7 @@ describe('an open transaction', () => {
     await begin(log);
     await append(log, marker('abort', 7), 'coordinator');
     log.updateHighWatermark(7);
+    // The log runs without remote storage, so this stands in for it with only the method that is called.
     log.tiered.remote = { copiedUntil: () => 7 } as unknown as RemotePart;
     await logs.cleanup();
     expect(log.localStartOffset).toBe(7);
