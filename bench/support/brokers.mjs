@@ -1,7 +1,7 @@
 /** The brokers under comparison. Each is a separate process, with its data on the same kind of file system. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
 import { tlsListener } from '../../compat-tests/support/tls.mjs';
@@ -92,7 +92,7 @@ async function startWithTopics(name, { folder, profile, tls, signal }, settings)
   const [start, how] =
     name === 'kafka'
       ? [startKafka, { java: kafkaHeap, ...tls?.forKafka }]
-      : [startSamsa, { nodeArgs, ...(isCheckout(name) && { checkout: name }), ...tls?.how }];
+      : [startSamsa, { nodeArgs, ...(isCheckout(name) && { checkout: resolve(name) }), ...tls?.how }];
   const broker = await start({ ...how, under: folder, settings: [...settings, ...(how.settings ?? [])], signal });
   const topics = await Topics.connect(broker.address);
   return {
