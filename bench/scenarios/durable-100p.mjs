@@ -2,7 +2,7 @@
  * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. This is the only
  * scenario that measures flushes.
  */
-import { startOnDisk } from '../support/brokers.mjs';
+import { isCheckout, startOnDisk } from '../support/brokers.mjs';
 import { produceScenario } from '../support/produce.mjs';
 
 export default {
@@ -17,7 +17,7 @@ export default {
   }),
   alsoAgainst: ['unflushed'],
   start(name, where) {
-    const isDurable = name === 'samsa' || name.includes('/');
+    const isDurable = name === 'samsa' || isCheckout(name);
     return startOnDisk(name, where, isDurable ? ['log.flush.interval.messages=1'] : []);
   },
 };

@@ -19,7 +19,7 @@ export const settings = [
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 
 /** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
-const isCheckout = (name) => name.includes('/');
+export const isCheckout = (name) => name.includes('/');
 
 /** The brokers that are running or still starting. They are killed if the benchmark is interrupted. */
 const running = new Set();

@@ -8,7 +8,7 @@ import { execFile, spawn } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../../scripts/bootstrap.mjs';
 import { startToolbox } from '../tools/toolbox.mjs';
@@ -20,7 +20,6 @@ import { earlierClassPath, folder, javaClassPath } from './tools.mjs';
 const startLimitMs = 120_000;
 const stopLimitMs = 60_000;
 const [clientPort, controllerPort] = [9092, 9093];
-const samsa = join(root, 'dist', 'cli', 'main.js');
 const inMemory = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 const timedLog = `-Dlog4j2.configurationFile=${folder('cluster', 'log4j2.properties')}`;
 
@@ -30,6 +29,7 @@ export class Cluster {
   #tools;
   #ownTools;
   #java;
+  #samsa;
   #settings;
   #hasStaticVoters;
   #release;
@@ -46,6 +46,7 @@ export class Cluster {
    * @param release the Apache Kafka release whose feature levels the cluster uses. Default: the latest
    * @param knownAhead the number of future nodes to include in the bootstrap addresses, as before a migration
    * @param java JVM options for Apache Kafka
+   * @param checkout the checkout whose build the Samsa nodes run
    * @param under parent of the cluster's temporary folder
    * @param network assigns node addresses and isolates nodes; see support/namespaces.mjs for an alternative
    * @param dataOf returns the log directory for a node ID. By default it is in the cluster's folder
@@ -57,6 +58,7 @@ export class Cluster {
     release,
     knownAhead = 0,
     java = quickJvm,
+    checkout = root,
     under = inMemory,
     network = loopback(),
     dataOf = (id) => join(this.folder, `${id}`, 'data'),
@@ -70,6 +72,7 @@ export class Cluster {
     }
     this.#knownAhead = knownAhead;
     this.#java = java;
+    this.#samsa = resolve(checkout, 'dist', 'cli', 'main.js');
     this.#tools = tools;
     this.#settings = settings;
     this.#hasStaticVoters = hasStaticVoters;
@@ -156,6 +159,7 @@ export class Cluster {
       home,
       data: this.#dataOf(id),
       java: this.#java,
+      samsa: this.#samsa,
       network: this.#network,
     });
     this.nodes.push(node);
@@ -171,7 +175,7 @@ export class Cluster {
     const release = this.#release === undefined ? [] : ['--release-version', this.#release];
     const args = ['format', `--cluster-id=${this.clusterId}`, ...quorum, ...release];
     if (node.kind !== 'kafka') {
-      const [program, ...before] = node.kind === 'samsa' ? [process.execPath, samsa] : storageTool(node.kind);
+      const [program, ...before] = node.kind === 'samsa' ? [process.execPath, this.#samsa] : storageTool(node.kind);
       await promisify(execFile)(program, [...before, ...args, '--config', node.properties]);
       return;
     }
@@ -186,13 +190,14 @@ export class Cluster {
 
 class Node {
   #java;
+  #samsa;
   #network;
   #child;
   #exited;
   /** Whether the process was deliberately stopped. */
   #isEnding = false;
 
-  constructor({ id, kind, roles, home, data, java, network }) {
+  constructor({ id, kind, roles, home, data, java, samsa, network }) {
     const host = network.host(id);
     this.id = id;
     this.kind = kind;
@@ -205,6 +210,7 @@ class Node {
     this.properties = join(home, 'server.properties');
     this.logFile = join(home, 'log');
     this.#java = java;
+    this.#samsa = samsa;
     this.#network = network;
   }
 
@@ -258,7 +264,7 @@ class Node {
   launch() {
     const command =
       this.kind === 'samsa'
-        ? [process.execPath, samsa, 'start', this.properties]
+        ? [process.execPath, this.#samsa, 'start', this.properties]
         : ['java', ...this.#java, timedLog, '-cp', classPathOf(this.kind), 'kafka.Kafka', this.properties];
     const [program, ...args] = this.#network.command(this.id, command);
     const log = openSync(this.logFile, 'a');
