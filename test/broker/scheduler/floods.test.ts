@@ -1,11 +1,13 @@
 /** Tests that one client's delayed messages cannot take the event loop, memory or a scheduler partition from others. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { MIRROR_TRANSACTIONAL_IDS } from '../../../protocol/mirror.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
+import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
 import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { FairPool } from '../../../src/common/collections/fair-pool.ts';
@@ -114,6 +116,36 @@ test.each(BASE_OFFSETS)('a waiting batch is charged however small it is (base of
   expect(await produce(Array(3).fill(buildBatch([DELAYED], { baseOffset })))).toEqual([ErrorCode.NONE]);
   const large = ({ mock }: typeof taken | typeof released) => mock.calls.filter(([, bytes = 0]) => bytes >= 4096);
   expect([large(taken).length, large(released).length]).toEqual([3, 3]);
+});
+
+/** Makes pools refuse what a request to the scheduler is charged. */
+function refuseCharges(): void {
+  const { tryTake } = FairPool.prototype;
+  vi.spyOn(FairPool.prototype, 'tryTake').mockImplementation(function (this: FairPool, client, amount) {
+    return amount !== 4096 && tryTake.call(this, client, amount);
+  });
+}
+
+test("a count is charged to its client, and waits in that client's queue", async () => {
+  const client = await (await start()).connect();
+  const partitions = [{ partitionIndex: 0, timestamp: BigInt(SCHEDULED_COUNT_TIMESTAMP) }];
+  const request = { replicaId: -1, topics: [{ name: 'jobs', partitions }] };
+  const count = async () => (await client.request(api.listOffsets, 7, request)).topics[0]!.partitions[0];
+  const queued = vi.spyOn(RequestQueue.prototype, 'inOrder');
+  const released = vi.spyOn(FairPool.prototype, 'release');
+  expect(await count()).toMatchObject({ errorCode: ErrorCode.NONE, offset: 1 });
+  expect(queued.mock.calls.map(([{ owner }]) => owner)).toEqual([expect.stringContaining('127.0.0.1')]);
+  expect(released.mock.calls.filter(([, bytes]) => bytes === 4096)).toHaveLength(1);
+  refuseCharges();
+  expect(await count()).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT });
+});
+
+test('a batch of copied messages is charged to its client', async () => {
+  const { produce } = await start();
+  refuseCharges();
+  expect(await produce([buildBatch([PLAIN])], MIRROR_TRANSACTIONAL_IDS.schedule)).toEqual([
+    ErrorCode.REQUEST_TIMED_OUT,
+  ]);
 });
 
 test("a request for a deleted topic does not hold up its client's later ones", async () => {
