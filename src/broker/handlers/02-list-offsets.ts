@@ -20,10 +20,13 @@ import {
 } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { noRoomError, WAITING_BYTES } from '../log/appends/prepare.ts';
 import type { Isolation } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 
 const FIRST_VERSION_WITH_EPOCH = 4;
 const FIRST_NOT_AVAILABLE_VERSION = 5;
@@ -74,7 +77,7 @@ export const listOffsets = handler({
                 const partition = broker.replicas.get({ topic: name, partition: partitionIndex });
                 partition.checkLeader(currentLeaderEpoch);
                 if (Number(timestamp) === SCHEDULED_COUNT_TIMESTAMP) {
-                  return { partitionIndex, offset: await broker.schedulerClient.count(partition) };
+                  return { partitionIndex, offset: await countScheduled(partition, poolClientOf(context), broker) };
                 }
                 if (
                   context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
@@ -121,6 +124,16 @@ export const listOffsets = handler({
     };
   },
 });
+
+/** A count is a request to the scheduler, so it is charged like a batch that waits for it. */
+async function countScheduled(partition: Partition, client: string, broker: BrokerContext): Promise<number> {
+  if (!broker.expandedBatches.tryTake(client, WAITING_BYTES)) throw noRoomError();
+  try {
+    return await broker.schedulerClient.count(partition, client);
+  } finally {
+    broker.expandedBatches.release(client, WAITING_BYTES);
+  }
+}
 
 /** As in Kafka, a partition that is listed more than once in the request gets a single error response. */
 function onePerPartition<P extends { readonly partitionIndex: number }>(partitions: readonly P[]): P[] {

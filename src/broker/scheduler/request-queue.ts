@@ -22,6 +22,8 @@ const LARGE_BYTES = 4 * WINDOW_BYTES;
 /** For all owners together, because a batch is copied several times on its way. */
 const ALL_LARGE_BYTES = 8 * 1024 ** 2;
 
+type Queued = Pick<SchedulerRequest, 'owner' | 'batch'>;
+
 export class RequestQueue {
   readonly #turns: TurnBudget;
   /** By scheduler partition and owner. Idle windows are removed. */
@@ -33,7 +35,7 @@ export class RequestQueue {
   }
 
   /** Calls `work` once the owner's earlier requests for the partition have started, and have left room for this one. */
-  async inOrder<T>({ owner, batch }: Partial<SchedulerRequest>, partition: number, work: () => Promise<T>): Promise<T> {
+  async inOrder<T>({ owner, batch }: Queued, partition: number, work: () => Promise<T>): Promise<T> {
     // The batch may not have been validated yet.
     const batchBytes = batch ? batch.length + RECORD_BYTES * Math.max(0, new BatchView(batch).count) : 0;
     const key = `${partition} ${owner}`;
@@ -49,7 +51,7 @@ export class RequestQueue {
    * Calls `send` when there is time and memory for it. This covers one attempt, because a client chooses how long its
    * request is retried.
    */
-  attempt<T>({ owner = '', batch }: Partial<SchedulerRequest>, send: () => Promise<T>): Promise<T> {
+  attempt<T>({ owner, batch }: Queued, send: () => Promise<T>): Promise<T> {
     const inTurn = () => this.#turns.call(owner, send);
     return batch && batch.length > LARGE_BYTES ? this.#large.run(undefined, inTurn, batch.length) : inTurn();
   }

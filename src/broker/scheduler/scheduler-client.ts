@@ -82,40 +82,55 @@ export class SchedulerClient {
       const probed = (): void => {
         refusal.isProbing = false;
       };
-      this.#request(target, { owner }, this.#deadline(COUNT_TIMEOUT_MS)).then(probed, probed);
+      this.#query(owner, target, { owner }).then(probed, probed);
     }
     throw refusal.error;
   }
 
-  async count(target: TargetPartition): Promise<number> {
-    return this.#exists ? this.#request(target, {}, this.#deadline(COUNT_TIMEOUT_MS)) : 0;
+  /** Counts the target's messages for `owner`, whom the caller must charge until the promise settles. */
+  async count(target: TargetPartition, owner: string): Promise<number> {
+    return this.#exists ? this.#query(owner, target, {}) : 0;
   }
 
   /**
    * Sends a request to the scheduler after the owner's earlier ones, and resolves with `SchedulerResponse.result`.
    * Retries until `timeoutMs` from now, unless a retry could store a message twice. `request.batch` must stay valid
-   * until the promise settles.
+   * until the promise settles, and the caller must charge its client until then.
    */
   request(
     target: TargetPartition,
-    request: Partial<SchedulerRequest>,
+    request: Partial<SchedulerRequest> & Pick<SchedulerRequest, 'owner'>,
     timeoutMs: number,
     hooks: Hooks = {},
   ): Promise<number> {
-    const deadlineMs = this.#deadline(timeoutMs);
-    const partition = this.#options.partitionFor(target.name);
-    return this.#queue.inOrder(request, partition, () => this.#request(target, request, deadlineMs, hooks));
+    return this.#enqueue(request.owner, target, request, timeoutMs, hooks);
   }
 
-  #deadline(timeoutMs: number): number {
-    return this.#options.clock.monotonic() + timeoutMs;
+  /** An owner's queries have their own queue, so that they do not wait for its batches. */
+  #query(owner: string, target: TargetPartition, request: Partial<SchedulerRequest>): Promise<number> {
+    return this.#enqueue(`(queries) ${owner}`, target, request, COUNT_TIMEOUT_MS, {});
+  }
+
+  /** The only way to the scheduler. `sender` selects the queue in which the request waits. */
+  #enqueue(
+    sender: string,
+    target: TargetPartition,
+    request: Partial<SchedulerRequest>,
+    timeoutMs: number,
+    hooks: Hooks,
+  ): Promise<number> {
+    const deadlineMs = this.#options.clock.monotonic() + timeoutMs;
+    const partition = this.#options.partitionFor(target.name);
+    const work = () => this.#request(sender, target, request, deadlineMs, hooks);
+    return this.#queue.inOrder({ owner: sender, batch: request.batch ?? null }, partition, work);
   }
 
   async #request(
+    sender: string,
     target: TargetPartition,
     request: Partial<SchedulerRequest>,
     deadlineMs: number,
-    { validate, check = () => {} }: Hooks = {},
+    { validate, check = () => {} }: Hooks,
   ): Promise<number> {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
@@ -144,7 +159,8 @@ export class SchedulerClient {
       const why = `the scheduler of ${target.name} is unavailable: ${message}`;
       throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
     };
-    return retry(clock, () => this.#queue.attempt(request, send), backoffMs, signal);
+    const queued = { owner: sender, batch: request.batch ?? null };
+    return retry(clock, () => this.#queue.attempt(queued, send), backoffMs, signal);
   }
 
   get #exists(): boolean {

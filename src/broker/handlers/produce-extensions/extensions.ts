@@ -61,6 +61,7 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
     );
   } else if (mirrorOperation === 'schedule') {
     const partition = write.authorize(topic);
+    write.expanded?.(WAITING_BYTES);
     serveCopies(partition, write.checkBatch(partition, records), request, broker).then(
       (result) => write.respond(result, null),
       (thrown) => write.refused(thrown),

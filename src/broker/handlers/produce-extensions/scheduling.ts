@@ -9,7 +9,7 @@ import { checkRecords } from '../../log/appends/record-check.ts';
 import { splitScheduled } from '../../log/appends/scheduled-records.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { decodeCopy, decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
-import { ownerKey } from '../../scheduler/usage.ts';
+import { COPIES, ownerKey } from '../../scheduler/usage.ts';
 import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import { CloseConnection } from '../handler.ts';
@@ -103,7 +103,7 @@ export async function serveCopies(
   } catch (cause) {
     throw new KafkaError('INVALID_RECORD', `invalid delayed messages for ${partition.name}: ${cause}`, { cause });
   }
-  return schedulerClient.request(partition, { batch: bytes, isCopy: true }, timeoutOf(request));
+  return schedulerClient.request(partition, { batch: bytes, isCopy: true, owner: COPIES }, timeoutOf(request));
 }
 
 /** The scheduled records that the log removed from an ordinary batch. They are stored after the rest of the batch. */
