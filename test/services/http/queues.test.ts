@@ -274,6 +274,16 @@ describe('a WebSocket worker', () => {
     expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
   });
 
+  test("shares a limit on the records per fetch with its client's other workers", async () => {
+    const clients = await Promise.all(Array.from({ length: 40 }, () => connect()));
+    await Promise.all(clients.map((client) => client.next()));
+    const fetch = vi.spyOn(ShareSession.prototype, 'fetch');
+    onTestFinished(() => fetch.mockRestore());
+    clients[0]!.send({ type: 'permit', count: 500 });
+    await vi.waitFor(() => expect(fetch).toHaveBeenCalled(), { timeout: POLL_TIMEOUT_MS });
+    expect(clients.length * fetch.mock.calls[0]![1]).toBeLessThanOrEqual(16_384);
+  });
+
   test('can release a message so that it is redelivered after a delay', async () => {
     await add('a');
     const client = await connect();
