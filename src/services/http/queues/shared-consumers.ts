@@ -3,6 +3,7 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery } from '../../../client/share/lock.ts';
 import type { ReceiveOptions } from '../../../client/share/receivers.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { keptBytes, type MessageMemory, NoMemory, reserve, sentBytes } from '../message-memory.ts';
@@ -20,8 +21,11 @@ const IDLE_MS = 10_000;
 const MAX_CONSUMERS = 1000;
 /** More than a lock takes. It limits a client to about 10,000, because they can all be lost in one step. */
 const LOCK_BYTES = 5000;
-/** How many records a fetch may ask for. Each gets a lock before it is charged, so the consumers share `ofAll`. */
-const FETCH_RECORDS = { min: 100, max: 4096, ofAll: 16_384 };
+/**
+ * How many records a fetch may ask for. Each gets a lock before it is charged, so `ofAll` is divided between the
+ * clients, and each client's part between its consumers. `min` is `ofAll` divided by a broker's 2,000 share sessions.
+ */
+const FETCH_RECORDS = { min: 8, max: 4096, ofAll: 16_384 };
 /** What a consumer keeps for each partition of its topics, whose leaders it also looks up every two seconds. */
 const PARTITION_BYTES = 1024;
 const LOCKED_ADVICE = ' by messages that are not acknowledged yet';
@@ -62,11 +66,13 @@ interface Kept {
 
 /**
  * The share consumers that serve `receive` requests. Requests from the same user and address reuse a consumer, so HTTP
- * clients do not need a session.
+ * clients do not need a session. WebSocket workers get their consumers here too, so that all share one fetch limit.
  */
 export class SharedConsumers {
   readonly #clock: Clock;
   readonly #kept = new Map<string, Kept>();
+  /** All running consumers, including those of WebSocket workers. */
+  readonly #byHolder = new Map<string, Set<ShareConsumer>>();
   readonly #closing = new Set<Promise<void>>();
 
   constructor(clock: Clock) {
@@ -125,6 +131,24 @@ export class SharedConsumers {
     await Promise.all(this.#closing);
   }
 
+  /** Starts a consumer whose fetches count against `holder`. The caller must pass it to `leave`. */
+  join(holder: string, client: LocalClient, subscription: Subscription): ShareConsumer {
+    const own = getOrInsert(this.#byHolder, holder, () => new Set<ShareConsumer>());
+    const { min, max, ofAll } = FETCH_RECORDS;
+    const maxFetchRecords = () => Math.max(min, Math.min(max, Math.floor(ofAll / this.#byHolder.size / own.size)));
+    const consumer = new ShareConsumer(client.cluster, { ...subscription, maxFetchRecords });
+    own.add(consumer);
+    return consumer;
+  }
+
+  /** Closes a consumer that `join` has returned. Never rejects. */
+  leave(holder: string, consumer: ShareConsumer): Promise<void> {
+    const own = this.#byHolder.get(holder);
+    own?.delete(consumer);
+    if (own?.size === 0) this.#byHolder.delete(holder);
+    return consumer.close();
+  }
+
   #open(key: string, { holder, newClient, newMemory }: Caller, subscription: Subscription): Kept {
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
     if (held >= MAX_CONSUMERS - this.#kept.size) {
@@ -134,7 +158,7 @@ export class SharedConsumers {
     const partitions = holdPartitions(subscription, newMemory());
     const client = newClient();
     const kept = {
-      consumer: new ShareConsumer(client.cluster, { ...subscription, maxFetchRecords: this.#maxFetchRecords }),
+      consumer: this.join(holder, client, subscription),
       client,
       holder,
       memory: newMemory(),
@@ -147,16 +171,12 @@ export class SharedConsumers {
     return kept;
   }
 
-  readonly #maxFetchRecords = (): number =>
-    Math.max(FETCH_RECORDS.min, Math.min(FETCH_RECORDS.max, Math.floor(FETCH_RECORDS.ofAll / this.#kept.size)));
-
   #close(key: string, kept: Kept): void {
     if (this.#kept.get(key) !== kept) return;
     this.#kept.delete(key);
     kept.partitions.close();
     kept.idle?.cancel();
-    const closing: Promise<void> = kept.consumer
-      .close()
+    const closing: Promise<void> = this.leave(kept.holder, kept.consumer)
       .then(() => kept.client.close())
       .then(() => void this.#closing.delete(closing));
     this.#closing.add(closing);

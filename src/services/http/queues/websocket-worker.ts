@@ -5,7 +5,7 @@
 import type { WebSocket } from 'ws';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
-import { ShareConsumer } from '../../../client/share/share-consumer.ts';
+import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import type { MessageMemory } from '../message-memory.ts';
@@ -15,7 +15,7 @@ import { problemOf } from '../problem.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
 import { Receipts } from './receipts.ts';
-import { holdLocked, type Subscription } from './shared-consumers.ts';
+import { holdLocked, type SharedConsumers, type Subscription } from './shared-consumers.ts';
 
 /** The maximum number of messages per fetch, even if the worker has granted permits for more. */
 const MAX_MESSAGES_PER_FETCH = 500;
@@ -49,6 +49,9 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | '
   /** The worker's WebSocket. The caller must pause it before passing it in. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
+  readonly consumers: SharedConsumers;
+  /** See `Caller.holder`. */
+  readonly holder: string;
   readonly subscription: Subscription;
   readonly format: ValueFormat;
   readonly nodeId: number;
@@ -73,8 +76,8 @@ export class WebSocketWorker {
    * Resolves once the socket has closed and the worker has left its group. Rejects if the worker cannot join the group.
    */
   async serve(): Promise<void> {
-    const { socket, client, subscription, signal, memory } = this.#options;
-    const consumer = new ShareConsumer(client.cluster, subscription);
+    const { socket, client, consumers, holder, subscription, signal, memory } = this.#options;
+    const consumer = consumers.join(holder, client, subscription);
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
     void ended.then(() => this.#wake());
     socket.on('message', (data: Buffer, isBinary) => this.#read(data, isBinary));
@@ -93,7 +96,7 @@ export class WebSocketWorker {
         if (await memory.untilRoom(Number.POSITIVE_INFINITY, signal).catch(() => false)) await this.#deliver(consumer);
       }
     } finally {
-      await consumer.close();
+      await consumers.leave(holder, consumer);
     }
   }
 

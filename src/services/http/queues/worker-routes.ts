@@ -159,6 +159,8 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       const { topic, format } = request.query;
       const options = {
         socket,
+        consumers,
+        holder: context.poolClientOf(request),
         format,
         executor,
         scheduler,
