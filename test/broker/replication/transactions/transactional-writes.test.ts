@@ -3,7 +3,7 @@ import type { ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { VerificationRequest } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { TransactionalWrites } from '../../../../src/broker/replication/transactions/transactional-writes.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
-import { openLog, produced } from '../../log/fixture.ts';
+import { marker, openLog, produced } from '../../log/fixture.ts';
 
 interface Asked extends VerificationRequest {
   response(...errors: ErrorName[]): void;
@@ -32,16 +32,16 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
   const write = (
     index: number,
     baseSequence: number,
-    more: { addsPartition?: boolean; producerEpoch?: number } = {},
+    more: { addsPartition?: boolean; producerEpoch?: number; transactionalId?: string } = {},
   ) => {
-    const { addsPartition = true, producerEpoch = 0 } = more;
+    const { addsPartition = true, producerEpoch = 0, transactionalId = 'tx' } = more;
     const partition = partitions[index]!;
     const name = `${index}:${baseSequence}`;
     const refused = (thrown: unknown) => results.push(`${name} ${(thrown as KafkaError).error}`);
     const records = produced(7, baseSequence, ['a'], { producerEpoch, isTransactional: true });
     writes.admit(
       partition,
-      { transactionalId: 'tx', producerId: 7, producerEpoch, baseSequence, addsPartition },
+      { transactionalId, producerId: 7, producerEpoch, baseSequence, addsPartition },
       {
         refused,
         verified: () =>
@@ -119,6 +119,35 @@ describe('transactional batches', () => {
     write(0, 1);
     await settled();
     expect(results).toEqual(['0:0', '0:1']);
+  });
+
+  it.each([
+    [0, 2],
+    [2, 1],
+  ])('that wait while a marker of version %i arrives need %i requests', async (transactionVersion, requests) => {
+    const { partitions, asked, results, write } = await bench();
+    write(0, 0);
+    await settled();
+    const source = { leaderEpoch: 0, origin: 'coordinator', transactionVersion } as const;
+    await partitions[0]!.log.appendAsLeader(marker('commit', 7, 0, 0), source);
+    for (let at = 0; at < requests; at++) {
+      expect(results).toEqual([]);
+      asked[at]!.response('NONE');
+      await settled();
+    }
+    expect([results, asked.length]).toEqual([['0:0'], requests]);
+  });
+
+  it("do not share the outcome of another transactional ID's verification", async () => {
+    const { asked, results, write } = await bench();
+    write(0, 1, { transactionalId: 'evil' });
+    write(0, 0);
+    await settled();
+    expect(asked.map(({ transactionalId }) => transactionalId)).toEqual(['evil', 'tx']);
+    asked[0]!.response('INVALID_PRODUCER_ID_MAPPING');
+    asked[1]!.response('NONE');
+    await settled();
+    expect(results).toEqual(['0:1 INVALID_PRODUCER_ID_MAPPING', '0:0']);
   });
 
   it('from other producers do not wait for a pending verification', async () => {
