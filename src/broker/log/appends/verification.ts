@@ -6,7 +6,8 @@
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
-import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey, textKey } from '../../../common/collections/safe-keys.ts';
 
 /** The fields of a transactional batch that verification needs. */
 export interface TransactionalBatch {
@@ -38,8 +39,16 @@ export class Verification {
   /** The lowest sequence number received so far. The batch with this sequence number must be appended first. */
   lowestSequence: number;
   isVerified = false;
-  /** The batches waiting for the coordinator's response, in append order. */
-  readonly waiting: VerificationListener[] = [];
+  /**
+   * The number of markers since the verification began that may have ended its own transaction. A confirmation is
+   * worthless if this has changed since it was requested.
+   */
+  markerCount = 0;
+  /**
+   * The batches waiting for the coordinator's response, in append order. Each transactional ID is verified separately,
+   * because any client can claim the producer ID.
+   */
+  readonly #waiting = new Map<string, VerificationListener[]>();
 
   constructor({ producerEpoch, baseSequence }: TransactionalBatch, addsPartition: boolean, sinceMs: number) {
     this.producerEpoch = producerEpoch;
@@ -48,13 +57,21 @@ export class Verification {
     this.sinceMs = sinceMs;
   }
 
+  /** Adds a waiting batch. Returns true if it is the first of its transactional ID, so the coordinator must be asked. */
+  wait(transactionalId: string, listener: VerificationListener): boolean {
+    return getOrInsert(this.#waiting, textKey(transactionalId), () => []).push(listener) === 1;
+  }
+
   /**
-   * Reports the result of the verification to the listeners of all waiting batches. If it failed, the producer's next
-   * batch triggers a new request to the coordinator.
+   * Reports the result of the verification to the waiting batches of a transactional ID. If it failed, the producer's
+   * next batch triggers a new request to the coordinator.
    */
-  end(error?: KafkaError): void {
-    this.isVerified = error === undefined;
-    for (const listener of this.waiting.splice(0)) {
+  end(error?: KafkaError, transactionalId = ''): void {
+    this.isVerified ||= error === undefined;
+    const key = textKey(transactionalId);
+    const listeners = this.#waiting.get(key) ?? [];
+    this.#waiting.delete(key);
+    for (const listener of listeners) {
       if (error === undefined) listener.verified();
       else listener.refused(error);
     }
@@ -94,12 +111,14 @@ export class Verifications {
     const running = this.#byProducer.get(integerKey(producerId));
     if (running === undefined) return;
     // From version 2 onwards, a marker carries the epoch of the producer's next transaction, whose verification may
-    // already have begun. An older marker keeps the epoch, so a finished verification belongs to the ended transaction.
+    // already have begun. An older marker keeps the epoch, so a finished verification belongs to the ended transaction,
+    // and one in progress may belong to either.
     const isOfNext = (each: Verification): boolean =>
       isControl &&
       each.addsPartition &&
       each.producerEpoch === producerEpoch &&
       (transactionVersion >= 2 || !each.isVerified);
+    if (transactionVersion < 2) for (const each of running) if (isOfNext(each)) each.markerCount++;
     this.#keep(
       integerKey(producerId),
       running.filter((each) => each.producerEpoch > producerEpoch || isOfNext(each)),

@@ -65,8 +65,7 @@ export class TransactionalWrites {
       listener.verified();
       return;
     }
-    verification.waiting.push(listener);
-    if (verification.waiting.length === 1) this.#verify({ partition, write, verification });
+    if (verification.wait(write.transactionalId, listener)) this.#verify({ partition, write, verification });
   }
 
   #verify(candidate: Candidate): void {
@@ -92,9 +91,14 @@ export class TransactionalWrites {
       this.#candidates.set(transaction, []);
       const partitions = candidates.map(({ partition }) => partition.topicPartition);
       const request = { transactionalId, producerId, producerEpoch, partitions, mayAdd };
+      const markerCounts = candidates.map(({ verification }) => verification.markerCount);
       const errors = await this.#options.verifier.verify(request);
-      for (const [place, { partition, verification }] of candidates.entries()) {
-        verification.end(refusal(errors[place] ?? 'NONE', partition));
+      for (const [place, candidate] of candidates.entries()) {
+        const { partition, verification } = candidate;
+        const error = errors[place] ?? 'NONE';
+        const isOutdated = error === 'NONE' && verification.markerCount !== markerCounts[place];
+        if (isOutdated) this.#candidates.get(transaction)!.push(candidate);
+        else verification.end(refusal(error, partition), transactionalId);
       }
     }
     this.#candidates.delete(transaction);
