@@ -209,3 +209,75 @@ test('a transaction that stored nothing does not keep the next one in its epoch 
   await broker.clock.advance(HOUR_MS);
   expect(await broker.waitForRecords('jobs', 2, POLL_TIMEOUT_MS)).toHaveLength(2);
 });
+
+/** Initializes the transactional ID `shop` as a client that keeps its epoch between transactions. */
+async function oldProducer(client: RawClient) {
+  const transactionalId = 'shop';
+  await client.request(api.findCoordinator, 3, { key: transactionalId, keyType: 1 });
+  const init = () => client.request(api.initProducerId, 2, { transactionalId, transactionTimeoutMs: 600_000 });
+  await expect.poll(init, { timeout: POLL_TIMEOUT_MS }).toMatchObject({ errorCode: ErrorCode.NONE });
+  const { producerId, producerEpoch } = await init();
+  const add = async () => {
+    const { resultsByTopicV3AndBelow } = await client.request(api.addPartitionsToTxn, 3, {
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
+      v3AndBelowTopics: [{ name: 'jobs', partitions: [0] }],
+    });
+    expect(resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode).toBe(ErrorCode.NONE);
+  };
+  return {
+    header: { producerId, producerEpoch, baseSequence: 0, isTransactional: true },
+    /** Resolves once the previous transaction has completed, and the next one includes `jobs`. */
+    begin: () => vi.waitFor(add, { timeout: POLL_TIMEOUT_MS }),
+    end: (committed: boolean) =>
+      client.request(api.endTxn, 3, { transactionalId, producerId, producerEpoch, committed }),
+  };
+}
+
+test.each(['request', 'response', 'write'] as const)(
+  'a delayed message of an aborted transaction does not join the next one (late %s)',
+  async (late) => {
+    const { broker, connect, produce } = await start();
+    const { header, begin, end } = await oldProducer(await connect());
+    await begin();
+    let isAborted = false;
+    const reach = async (step: typeof late): Promise<void> => {
+      if (step !== late || isAborted) return;
+      isAborted = true;
+      await end(false);
+      await begin();
+    };
+    const { verify } = TransactionVerifier.prototype;
+    vi.spyOn(TransactionVerifier.prototype, 'verify').mockImplementation(async function (
+      this: TransactionVerifier,
+      ...args
+    ) {
+      // Only the scheduler adds a partition for this client.
+      if (args[0].mayAdd) await reach('request');
+      const errors = await verify.apply(this, args);
+      if (args[0].mayAdd) await reach('response');
+      return errors;
+    });
+    const { handle } = MessageScheduler.prototype;
+    vi.spyOn(MessageScheduler.prototype, 'handle').mockImplementation(async function (this: MessageScheduler, ...args) {
+      if (args[1].batch !== null) await reach('write');
+      return handle.apply(this, args);
+    });
+    expect(await produce([buildBatch([PLAIN, DELAYED], header)], 'shop')).toEqual([ErrorCode.INVALID_TXN_STATE]);
+    expect(await end(true)).toMatchObject({ errorCode: ErrorCode.NONE });
+    expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 1 });
+  },
+);
+
+test('another transactional ID cannot add delayed messages to an open transaction', async () => {
+  const { connect, produce } = await start();
+  const { header } = await oldProducer(await connect());
+  const send = (baseSequence: number, transactionalId: string) => {
+    const batch = buildBatch([DELAYED], { ...header, baseSequence, baseOffset: SCHEDULER_REQUEST_OFFSET });
+    return produce([batch], transactionalId);
+  };
+  expect(await send(0, 'shop')).toEqual([ErrorCode.NONE]);
+  expect(await send(1, 'evil')).toEqual([ErrorCode.INVALID_PRODUCER_ID_MAPPING]);
+  expect(await send(1, 'shop')).toEqual([ErrorCode.NONE]);
+});

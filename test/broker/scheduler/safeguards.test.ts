@@ -78,6 +78,18 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   expect(schedule(2, 'mallory')).not.toThrow();
 });
 
+test('only its owner can continue a transaction that was open when the scheduler was loaded', () => {
+  const state = new SchedulerState();
+  const target = { topicId: 'A'.repeat(22), partition: 0 };
+  const value = { ...target, dueMs: 0, key: null, value: null, headers: [], owner: 'alice' };
+  state.replay(0, 7, { kind: 'message', key: { id: 1 }, value });
+  const join = (transactionalId: string, owner: string) => () =>
+    state.join({ producerId: 7, transactionalId, owner }, systemRandom);
+  expect(join('evil', 'mallory')).toThrow('another user');
+  expect(join('shop', 'alice')).not.toThrow();
+  expect(join('shop', 'alice at another address')).not.toThrow();
+});
+
 test('a transaction ends in one scheduler partition per event loop turn', async () => {
   const broker = await start();
   await broker.createTopic('wide', { numPartitions: 6 });
