@@ -155,6 +155,11 @@ export class MessageScheduler implements Coordinator {
       // This also fails if the partition has been reloaded since the first step.
       firstShard.checkCurrent();
       const { state } = shard;
+      if (transactionalId !== null) {
+        state.checkToken(request);
+        const token = state.join(request, random);
+        if (request.batch === null) return { records: [], response: token };
+      }
       const heldMs = expiryClock.deliveryLagMs;
       const refusal = this.#refusal(request, request.isAppended);
       const situation = { state, nowMs: clock.now(), random, heldMs, refusal };
@@ -166,7 +171,7 @@ export class MessageScheduler implements Coordinator {
       if (request.cancelledId >= 0) return cancel(situation, request);
       return { records: [], response: state.find(request)?.count ?? 0 };
     };
-    const write = (onDecided = (): void => {}): Promise<number> => {
+    const write = async (onDecided = (): void => {}): Promise<number> => {
       const operation = (shard: SchedulerShard) => {
         const decision = decide(shard);
         onDecided();
@@ -174,7 +179,10 @@ export class MessageScheduler implements Coordinator {
       };
       if (transactionalId === null) return this.#runtime.write('schedule', partition, operation);
       // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
-      const producer = { transactionalId, producerId, producerEpoch, addsPartition: true };
+      // With a token, that has already happened, and doing it again could begin another transaction.
+      this.#loaded.get(partition)?.state.checkToken(request);
+      const addsPartition = request.transactionToken < 0;
+      const producer = { transactionalId, producerId, producerEpoch, addsPartition, isOngoing: request.isAppended };
       return this.#runtime.writeInTransaction('schedule', partition, producer, operation);
     };
     const isLarge = scheduling?.isLarge === true;

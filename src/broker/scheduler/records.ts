@@ -212,18 +212,20 @@ const requestSchema = schedulerSchema('SchedulerRequest', {
   owner: string('0', { tagged: '0+', tag: 1 }),
   /** Whether the client may cancel the messages of other owners. */
   mayCancelAny: bool('0', { tagged: '0+', tag: 2, default: false }),
+  /** The token of the only transaction in which `batch` may be stored, or −1. See `SchedulerState.join`. */
+  transactionToken: int64('0', { tagged: '0+', tag: 3, default: -1 }),
 });
 
 /**
  * A request to schedule a batch or cancel a message. A request that does neither asks for the number of messages
- * scheduled for the target.
+ * scheduled for the target or, if it has a transactional ID, adds the scheduler's partition to that transaction.
  */
 export type SchedulerRequest = Omit<Decoded<typeof requestSchema>, 'unknownTaggedFields'>;
 
 export interface SchedulerResponse {
   /**
-   * Depending on the request: the ID of the first scheduled message, the number of cancelled messages, or the number of
-   * messages scheduled for the target.
+   * Depending on the request: the ID of the first scheduled message, the number of cancelled messages, the number of
+   * messages scheduled for the target, or the transaction's token.
    */
   readonly result: number;
   /** The reason why the scheduler is rejecting the owner's further messages for this topic, or null if it has capacity for them. */

@@ -44,7 +44,7 @@ type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
 interface Hooks {
   /** Called once, when it is the request's turn. */
   readonly validate?: () => void;
-  /** Called before each attempt. */
+  /** Called before each attempt, and again once the scheduler has joined the transaction of an appended batch. */
   readonly check?: () => void;
 }
 
@@ -136,11 +136,11 @@ export class SchedulerClient {
     const { signal } = this.#stopping;
     if (request.cancelledId !== undefined && !this.#exists) return 0;
     let isValid = false;
-    const send = (): Promise<number> => {
+    const send = (fields: Partial<SchedulerRequest>): Promise<number> => {
       signal.throwIfAborted();
       if (!isValid) validate?.();
       isValid = true;
-      const value = encodeRequest({ ...request, topicId: target.topicId, partition: target.topicPartition.partition });
+      const value = encodeRequest({ ...fields, topicId: target.topicId, partition: target.topicPartition.partition });
       const batch = buildBatch([{ timestamp: clock.now(), key: null, value }], {
         baseOffset: SCHEDULER_REQUEST_OFFSET,
       });
@@ -159,8 +159,14 @@ export class SchedulerClient {
       const why = `the scheduler of ${target.name} is unavailable: ${message}`;
       throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
     };
-    const queued = { owner: sender, batch: request.batch ?? null };
-    return retry(clock, () => this.#queue.attempt(queued, send), backoffMs, signal);
+    const attempt = (fields: Partial<SchedulerRequest>): Promise<number> =>
+      this.#queue.attempt({ owner: sender, batch: fields.batch ?? null }, () => send(fields));
+    // The records must be in the same transaction as the rest of their batch. If `check` finds that one still open after
+    // the scheduler has joined, they are the same, and the token keeps the records out of any later one.
+    const joinFirst = async (): Promise<number> =>
+      attempt({ ...request, transactionToken: await attempt({ ...request, batch: null }) });
+    const mustJoin = request.isAppended === true && typeof request.transactionalId === 'string';
+    return retry(clock, mustJoin ? joinFirst : () => attempt(request), backoffMs, signal);
   }
 
   get #exists(): boolean {

@@ -1,14 +1,17 @@
-/** The state of one __scheduled_messages partition. It changes only through `replay` and `endTransaction`. */
+/** The state of one __scheduled_messages partition. It changes only through `replay`, `join` and `endTransaction`. */
+import { KafkaError } from '../../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../protocol/records/record.ts';
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
+import type { Random } from '../../common/platform/random.ts';
 import { MessageIndex } from './message-index.ts';
 import {
   type Delivery,
   type Receipts,
   type ScheduledMessage,
   type SchedulerRecord,
+  type SchedulerRequest,
   sizeOf,
   type TargetKey,
 } from './records.ts';
@@ -36,6 +39,8 @@ export class SchedulerState {
   readonly #uncommitted = new Map<IntegerKey, { readonly owner: string; readonly ids: number[] }>();
   /** Their number, by the owner of each transaction's first message. */
   readonly #uncommittedCounts = new Map<string, number>();
+  /** The open transactions that have sent a request since the partition was loaded, by producer ID. Not stored. */
+  readonly #joined = new Map<IntegerKey, { readonly transactionalId: string | null; readonly token: number }>();
   #nextNumber = 0;
 
   get targets(): Iterable<Target> {
@@ -59,7 +64,37 @@ export class SchedulerState {
     this.#forgetIfEmpty(target);
   }
 
+  /**
+   * Admits a verified request to its producer's transaction. The log does not verify requests for an open transaction,
+   * so anyone who guesses the producer ID gets this far. Returns a token that is valid until the transaction ends or
+   * the partition is reloaded, because a producer may use the same epoch for its next transaction.
+   * @throws INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE
+   */
+  join(
+    { producerId, transactionalId, owner }: Pick<SchedulerRequest, 'producerId' | 'transactionalId' | 'owner'>,
+    random: Pick<Random, 'bytes'>,
+  ): number {
+    const key = integerKey(producerId);
+    const joined = getOrInsert(this.#joined, key, () => {
+      // The log has no transactional IDs, so only its owner identifies a transaction that was loaded.
+      if ((this.#uncommitted.get(key)?.owner || owner) !== owner) {
+        const message = `another user or address began the transaction of producer ${producerId}; abort it and retry`;
+        throw new KafkaError('INVALID_TXN_STATE', message);
+      }
+      return { transactionalId, token: random.bytes(6).readUIntBE(0, 6) };
+    });
+    if (joined.transactionalId === transactionalId) return joined.token;
+    throw new KafkaError('INVALID_PRODUCER_ID_MAPPING', `producer ${producerId} has another transactional ID`);
+  }
+
+  /** @throws CONCURRENT_TRANSACTIONS if the request has a token from `join` that is no longer valid */
+  checkToken({ producerId, transactionToken }: SchedulerRequest): void {
+    if (transactionToken < 0 || this.#joined.get(integerKey(producerId))?.token === transactionToken) return;
+    throw new KafkaError('CONCURRENT_TRANSACTIONS', `the transaction of producer ${producerId} may have ended`);
+  }
+
   endTransaction(producerId: number, committed: boolean): void {
+    this.#joined.delete(integerKey(producerId));
     const { owner = '', ids = [] } = this.#uncommitted.get(integerKey(producerId)) ?? {};
     this.#uncommitted.delete(integerKey(producerId));
     this.#countUncommitted(owner, -ids.length);

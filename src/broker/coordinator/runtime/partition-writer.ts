@@ -12,6 +12,8 @@ export interface TransactionalProducer {
    * separate request before writing.
    */
   readonly addsPartition: boolean;
+  /** See `TransactionalWrite`. */
+  readonly isOngoing?: boolean;
 }
 
 /** A transaction marker, as sent to a partition by the transaction coordinator. */

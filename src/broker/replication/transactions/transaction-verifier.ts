@@ -59,13 +59,14 @@ export class TransactionVerifier {
    * Resolves with an error code for each partition, which is NONE if the partition belongs to the transaction. Retries
    * briefly while the producer's previous transaction is completing, since the client's own retry backoff would be
    * longer.
+   * @param mayBegin whether the request may begin a transaction. If not, there is no previous one to wait for.
    */
-  async verify(request: VerificationRequest): Promise<readonly ErrorName[]> {
+  async verify(request: VerificationRequest, mayBegin = request.mayAdd): Promise<readonly ErrorName[]> {
     const { clock, retryBackoffMs, retryMaxMs } = this.#options;
     const deadlineMs = clock.monotonic() + retryMaxMs;
     for (;;) {
       const errors = (await this.#ask(request)).map((error) => FOR_PRODUCERS[error] ?? error);
-      const isRetried = request.mayAdd && errors.includes('CONCURRENT_TRANSACTIONS') && clock.monotonic() < deadlineMs;
+      const isRetried = mayBegin && errors.includes('CONCURRENT_TRANSACTIONS') && clock.monotonic() < deadlineMs;
       if (!isRetried) return errors;
       await sleep(clock, retryBackoffMs);
     }

@@ -19,6 +19,8 @@ export interface TransactionalWritesOptions {
 export interface TransactionalWrite extends TransactionalProducer, TransactionalBatch {
   /** Whether the write implicitly adds the partition to the transaction. Older clients add it explicitly beforehand. */
   readonly addsPartition: boolean;
+  /** Whether the transaction has records elsewhere. If it ends, the write fails instead of waiting for the next one. */
+  readonly isOngoing?: boolean;
 }
 
 type WrittenPartition = Pick<Partition, 'name' | 'topicPartition' | 'log' | 'checkLeader'>;
@@ -69,8 +71,8 @@ export class TransactionalWrites {
   }
 
   #verify(candidate: Candidate): void {
-    const { transactionalId, producerId, producerEpoch, addsPartition } = candidate.write;
-    const transaction = `${producerId} ${producerEpoch} ${addsPartition} ${transactionalId}`;
+    const { transactionalId, producerId, producerEpoch, addsPartition, isOngoing = false } = candidate.write;
+    const transaction = `${producerId} ${producerEpoch} ${addsPartition} ${isOngoing} ${transactionalId}`;
     const waiting = this.#candidates.get(transaction);
     if (waiting !== undefined) {
       waiting.push(candidate);
@@ -81,7 +83,7 @@ export class TransactionalWrites {
   }
 
   async #verifyAll(transaction: string, { addsPartition: mayAdd, ...write }: TransactionalWrite): Promise<void> {
-    const { transactionalId, producerId, producerEpoch } = write;
+    const { transactionalId, producerId, producerEpoch, isOngoing = false } = write;
     // Yield once, so that all partitions in the same Produce request can be verified with a single request to the
     // coordinator.
     await Promise.resolve();
@@ -92,13 +94,13 @@ export class TransactionalWrites {
       const partitions = candidates.map(({ partition }) => partition.topicPartition);
       const request = { transactionalId, producerId, producerEpoch, partitions, mayAdd };
       const markerCounts = candidates.map(({ verification }) => verification.markerCount);
-      const errors = await this.#options.verifier.verify(request);
+      const errors = await this.#options.verifier.verify(request, mayAdd && !isOngoing);
       for (const [place, candidate] of candidates.entries()) {
         const { partition, verification } = candidate;
         const error = errors[place] ?? 'NONE';
         const isOutdated = error === 'NONE' && verification.markerCount !== markerCounts[place];
-        if (isOutdated) this.#candidates.get(transaction)!.push(candidate);
-        else verification.end(refusal(error, partition), transactionalId);
+        if (isOutdated && !isOngoing) this.#candidates.get(transaction)!.push(candidate);
+        else verification.end(refusal(isOutdated ? 'CONCURRENT_TRANSACTIONS' : error, partition), transactionalId);
       }
     }
     this.#candidates.delete(transaction);
