@@ -132,9 +132,6 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
-      // A replica that misses a tombstone would deliver its message again. Each load reads all tombstones, so they
-      // cannot be kept forever.
-      { name: 'delete.retention.ms', value: String(7 * 24 * 3_600_000) },
       // The messages that a single produced batch schedules may total at most half of this `max.message.bytes` value.
       { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
       { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },

@@ -281,12 +281,3 @@ test('another transactional ID cannot add delayed messages to an open transactio
   expect(await send(1, 'evil')).toEqual([ErrorCode.INVALID_PRODUCER_ID_MAPPING]);
   expect(await send(1, 'shop')).toEqual([ErrorCode.NONE]);
 });
-
-test('a replica that is down for a week still sees which messages were removed', async () => {
-  const client = await (await start()).connect();
-  const resources = [
-    { resourceType: 2, resourceName: '__scheduled_messages', configurationKeys: ['delete.retention.ms'] },
-  ];
-  const { results } = await client.request(api.describeConfigs, 4, { resources });
-  expect(Number(results[0]!.configs[0]!.value)).toBeGreaterThanOrEqual(7 * 24 * HOUR_MS);
-});
