@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { createHash, type Hash } from 'node:crypto';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { VerificationRequest } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { TransactionalWrites } from '../../../../src/broker/replication/transactions/transactional-writes.ts';
@@ -148,6 +149,19 @@ describe('transactional batches', () => {
     asked[1]!.response('NONE');
     await settled();
     expect(results).toEqual(['0:1 INVALID_PRODUCER_ID_MAPPING', '0:0']);
+  });
+
+  it('do not each hash a long transactional ID', async () => {
+    const { asked, results, write } = await bench();
+    const hashed = vi.spyOn(Object.getPrototypeOf(createHash('sha256')) as Hash, 'update');
+    onTestFinished(() => hashed.mockRestore());
+    const transactionalId = 'x'.repeat(32_767);
+    for (let sequence = 0; sequence < 50; sequence++) write(0, sequence, { transactionalId });
+    await settled();
+    asked[0]!.response('INVALID_PRODUCER_ID_MAPPING');
+    await settled();
+    expect(results).toHaveLength(50);
+    expect(hashed).toHaveBeenCalledTimes(1);
   });
 
   it('from other producers do not wait for a pending verification', async () => {
