@@ -7,7 +7,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { type IntegerKey, integerKey, textKey } from '../../../common/collections/safe-keys.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 
 /** The fields of a transactional batch that verification needs. */
 export interface TransactionalBatch {
@@ -57,20 +57,22 @@ export class Verification {
     this.sinceMs = sinceMs;
   }
 
-  /** Adds a waiting batch. Returns true if it is the first of its transactional ID, so the coordinator must be asked. */
-  wait(transactionalId: string, listener: VerificationListener): boolean {
-    return getOrInsert(this.#waiting, textKey(transactionalId), () => []).push(listener) === 1;
+  /**
+   * Adds a waiting batch. Returns true if it is the first of its transactional ID, so the coordinator must be asked.
+   * @param idKey the `textKey` of the transactional ID
+   */
+  wait(idKey: string, listener: VerificationListener): boolean {
+    return getOrInsert(this.#waiting, idKey, () => []).push(listener) === 1;
   }
 
   /**
    * Reports the result of the verification to the waiting batches of a transactional ID. If it failed, the producer's
    * next batch triggers a new request to the coordinator.
    */
-  end(error?: KafkaError, transactionalId = ''): void {
+  end(error?: KafkaError, idKey = ''): void {
     this.isVerified ||= error === undefined;
-    const key = textKey(transactionalId);
-    const listeners = this.#waiting.get(key) ?? [];
-    this.#waiting.delete(key);
+    const listeners = this.#waiting.get(idKey) ?? [];
+    this.#waiting.delete(idKey);
     for (const listener of listeners) {
       if (error === undefined) listener.verified();
       else listener.refused(error);

@@ -4,6 +4,7 @@
  * producers are not blocked.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { TransactionalBatch, TransactionRules, Verification, VerificationListener } from '../../log/log.ts';
 import type { Partition } from '../partition.ts';
@@ -30,6 +31,8 @@ interface Candidate {
   readonly partition: WrittenPartition;
   readonly write: TransactionalWrite;
   readonly verification: Verification;
+  /** The `textKey` of the transactional ID. */
+  readonly idKey: string;
 }
 
 const VERIFIED: TransactionRules = { mustBeVerified: true };
@@ -38,6 +41,8 @@ export class TransactionalWrites {
   readonly #options: TransactionalWritesOptions;
   /** The partitions awaiting verification, by transaction. Each transaction has at most one request in flight. */
   readonly #candidates = new Map<string, Candidate[]>();
+  /** The latest transactional ID and its key, so that a long ID is hashed once per request rather than per batch. */
+  #latest = { transactionalId: '', idKey: '' };
 
   constructor(options: TransactionalWritesOptions) {
     this.#options = options;
@@ -54,7 +59,7 @@ export class TransactionalWrites {
    * @throws NOT_LEADER_OR_FOLLOWER or INVALID_PRODUCER_EPOCH, among other errors
    */
   admit(partition: WrittenPartition, write: TransactionalWrite, listener: VerificationListener): void {
-    const { producerId, addsPartition } = write;
+    const { transactionalId, producerId, addsPartition } = write;
     // Without a producer ID there is no transaction, regardless of the batch attributes.
     if (producerId < 0 || (!addsPartition && !this.#options.isVerificationEnabled())) {
       listener.verified();
@@ -67,12 +72,14 @@ export class TransactionalWrites {
       listener.verified();
       return;
     }
-    if (verification.wait(write.transactionalId, listener)) this.#verify({ partition, write, verification });
+    const idKey = transactionalId === this.#latest.transactionalId ? this.#latest.idKey : textKey(transactionalId);
+    this.#latest = { transactionalId, idKey };
+    if (verification.wait(idKey, listener)) this.#verify({ partition, write, verification, idKey });
   }
 
   #verify(candidate: Candidate): void {
-    const { transactionalId, producerId, producerEpoch, addsPartition, isOngoing = false } = candidate.write;
-    const transaction = `${producerId} ${producerEpoch} ${addsPartition} ${isOngoing} ${transactionalId}`;
+    const { producerId, producerEpoch, addsPartition, isOngoing = false } = candidate.write;
+    const transaction = `${producerId} ${producerEpoch} ${addsPartition} ${isOngoing} ${candidate.idKey}`;
     const waiting = this.#candidates.get(transaction);
     if (waiting !== undefined) {
       waiting.push(candidate);
@@ -96,11 +103,11 @@ export class TransactionalWrites {
       const markerCounts = candidates.map(({ verification }) => verification.markerCount);
       const errors = await this.#options.verifier.verify(request, mayAdd && !isOngoing);
       for (const [place, candidate] of candidates.entries()) {
-        const { partition, verification } = candidate;
+        const { partition, verification, idKey } = candidate;
         const error = errors[place] ?? 'NONE';
         const isOutdated = error === 'NONE' && verification.markerCount !== markerCounts[place];
         if (isOutdated && !isOngoing) this.#candidates.get(transaction)!.push(candidate);
-        else verification.end(refusal(isOutdated ? 'CONCURRENT_TRANSACTIONS' : error, partition), transactionalId);
+        else verification.end(refusal(isOutdated ? 'CONCURRENT_TRANSACTIONS' : error, partition), idKey);
       }
     }
     this.#candidates.delete(transaction);
