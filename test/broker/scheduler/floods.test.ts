@@ -5,6 +5,7 @@ import { MIRROR_TRANSACTIONAL_IDS } from '../../../protocol/mirror.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
@@ -280,4 +281,19 @@ test('another transactional ID cannot add delayed messages to an open transactio
   expect(await send(0, 'shop')).toEqual([ErrorCode.NONE]);
   expect(await send(1, 'evil')).toEqual([ErrorCode.INVALID_PRODUCER_ID_MAPPING]);
   expect(await send(1, 'shop')).toEqual([ErrorCode.NONE]);
+});
+
+test('while the disk is full, new messages wait and cancellations still work', async () => {
+  const { broker, produce } = await start();
+  const jobs = broker.queue('jobs');
+  const { id } = await jobs.add(1, { delayMs: HOUR_MS });
+  const isFull = vi.spyOn(DiskSpace.prototype, 'isFull', 'get').mockReturnValue(true);
+  const handle = vi.spyOn(MessageScheduler.prototype, 'handle');
+  const errors = produce([buildBatch([DELAYED], { baseOffset: SCHEDULER_REQUEST_OFFSET })]);
+  await vi.waitFor(() => expect(handle).toHaveBeenCalled(), { timeout: POLL_TIMEOUT_MS });
+  await expect(handle.mock.results[0]!.value).rejects.toThrow('nearly full');
+  expect(await jobs.cancel(id!)).toBe(true);
+  isFull.mockRestore();
+  expect(await errors).toEqual([ErrorCode.NONE]);
+  expect(await jobs.counts()).toMatchObject({ delayed: 2 });
 });
