@@ -136,6 +136,7 @@ export function openCoordinators(
     brokerClient,
     producerIds,
     numPartitions: numPartitions(ofScheduler),
+    isDiskFull: (partition) => replicas.find(ofScheduler.name, partition)?.log.diskSpace?.isFull === true,
     createTopic: () => createInternalTopic(ofScheduler.name),
   });
   const registered = [

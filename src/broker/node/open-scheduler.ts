@@ -21,6 +21,7 @@ interface Dependencies {
   readonly brokerClient: BrokerClient;
   readonly producerIds: ProducerIds;
   readonly numPartitions: () => number;
+  readonly isDiskFull: (partition: number) => boolean;
   readonly createTopic: () => Promise<void>;
 }
 

@@ -52,6 +52,8 @@ export interface MessageSchedulerOptions
   readonly logger: Logger;
   readonly random: Random;
   readonly numPartitions: () => number;
+  /** Whether the disk that holds a scheduler partition is nearly full. */
+  readonly isDiskFull: (partition: number) => boolean;
   /** `samsa.scheduler.max.messages` and `samsa.scheduler.max.bytes` */
   readonly limits: Readonly<Amount>;
   readonly producerIdExpirationMs: () => number;
@@ -142,10 +144,16 @@ export class MessageScheduler implements Coordinator {
    * retriable errors, the outcome is unknown.
    */
   async handle(partition: number, request: SchedulerRequest): Promise<SchedulerResponse> {
-    const { clock, expiryClock, image, random } = this.#options;
+    const { clock, expiryClock, image, random, isDiskFull } = this.#options;
     const { topicId, transactionalId, producerId, producerEpoch } = request;
     if (!this.#loaded.has(partition) || !image().topicsById.has(topicId)) {
       const message = `this broker has not loaded partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC} or the target topic`;
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
+    }
+    // The log lets coordinators use the disk's reserve, which is not meant for new messages. The sender retries after
+    // this error, and so reaches the replica that takes over.
+    if (request.batch !== null && isDiskFull(partition)) {
+      const message = `the disk of ${SCHEDULED_MESSAGES_TOPIC}-${partition} is nearly full; free disk space`;
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
     const scheduling = request.batch === null || request.isCopy ? undefined : new Scheduling(request);
