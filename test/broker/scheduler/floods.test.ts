@@ -297,3 +297,16 @@ test('while the disk is full, new messages wait and cancellations still work', a
   expect(await errors).toEqual([ErrorCode.NONE]);
   expect(await jobs.counts()).toMatchObject({ delayed: 2 });
 });
+
+test('expired receipts are not all removed in one turn', async () => {
+  const { broker, produce } = await start();
+  const header = { baseOffset: SCHEDULER_REQUEST_OFFSET, producerEpoch: 0, baseSequence: 0 };
+  const batches = Array.from({ length: 1200 }, (_, i) => buildBatch([DELAYED], { ...header, producerId: 5000 + i }));
+  expect(await produce(batches)).toEqual([ErrorCode.NONE]);
+  const replay = vi.spyOn(SchedulerShard.prototype, 'replay');
+  const removed = () => replay.mock.calls.filter(([, , { kind, value }]) => kind === 'receipts' && !value).length;
+  const most = mostPerTurn(removed);
+  await broker.deleteTopic('jobs');
+  await expect.poll(() => broker.clock.advance(60_000).then(removed)).toBeGreaterThanOrEqual(1200);
+  expect(most()).toBeLessThanOrEqual(1000);
+});
