@@ -36,7 +36,8 @@ const WRITE_TIMEOUT_MS = 5_000;
 const LOAD_BUFFER_BYTES = 256 * 1024;
 const UPKEEP_INTERVAL_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 60_000;
-const MAX_EXPIRED_RECEIPTS = 20_000;
+/** Per write, which then takes a few milliseconds. */
+const MAX_EXPIRED_RECEIPTS = 500;
 const MAX_CONCURRENT_DELIVERIES = 64;
 /** A delivery holds several copies of its message. */
 const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
@@ -302,28 +303,29 @@ export class MessageScheduler implements Coordinator {
       for (const [partition, leaderEpoch] of [...this.#stale]) await this.elect(partition, leaderEpoch);
       this.#refresh();
     });
-    this.#upkeep.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', () =>
+    this.#upkeep.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', async () => {
       // Failed writes are ignored, because the next periodic run retries them.
-      Promise.allSettled([...this.#loaded.values()].map((shard) => shard.write(() => this.#expiredReceipts(shard)))),
-    );
+      for (const shard of [...this.#loaded.values()]) await this.#expireReceipts(shard).catch(() => {});
+    });
   }
 
   #refresh(): void {
     for (const { deliveries } of this.#loaded.values()) deliveries.refresh();
   }
 
-  #expiredReceipts({ state }: SchedulerShard): SchedulerRecord[] {
+  async #expireReceipts(shard: SchedulerShard): Promise<void> {
     const { expiryClock, image, producerIdExpirationMs } = this.#options;
     const oldestMs = expiryClock.now() - producerIdExpirationMs();
     const expired: SchedulerRecord[] = [];
-    for (const { key, receipts } of state.targets) {
+    // A write is applied at once, so no receipt can be renewed between its check and its tombstone.
+    const flush = () => shard.write(() => expired.splice(0));
+    for (const { key, receipts } of shard.state.targets) {
       for (const { producerId, timestampMs } of receipts.values()) {
         if (timestampMs > oldestMs && image().topicsById.has(key.topicId)) continue;
-        if (expired.push({ kind: 'receipts', key: { ...key, producerId }, value: null }) === MAX_EXPIRED_RECEIPTS) {
-          return expired;
-        }
+        expired.push({ kind: 'receipts', key: { ...key, producerId }, value: null });
+        if (expired.length === MAX_EXPIRED_RECEIPTS) await flush();
       }
     }
-    return expired;
+    await flush();
   }
 }
