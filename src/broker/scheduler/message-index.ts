@@ -20,6 +20,8 @@ const PAGE_BITS = 10;
 const PAGE_MASK = 2 ** PAGE_BITS - 1;
 const NONE = -1;
 const MIN_BUCKETS = 63;
+/** The fraction of a heap that may be deleted slots. One lookup may have to remove all of them, one by one. */
+const MAX_DELETED_PART = 1 / 16;
 
 /**
  * The state of a message. It is STORED until its transaction commits, and then QUEUED for delivery. A DELETED message
@@ -172,20 +174,23 @@ export class MessageIndex {
   }
 
   /**
-   * Marks a slot as deleted. A heap cannot remove an arbitrary entry, so deleted slots stay in the heap until they make
-   * up half of it.
+   * Marks a slot as deleted. A heap cannot remove an arbitrary entry, so deleted slots stay in the heap until they
+   * reach its top or exceed `MAX_DELETED_PART`.
    */
   #dequeue(slot: number): void {
     const target = this.#targets.get(slot);
     const queue = this.#queues.get(target)!;
     this.#states.set(slot, State.DELETED);
-    if (2 * ++queue.deleted <= queue.slots.size) return;
-    queue.deleted = 0;
-    queue.slots.filter((each) => {
-      if (this.#states.get(each) !== State.DELETED) return true;
-      this.#free(each);
-      return false;
-    });
+    queue.deleted++;
+    this.#first(queue);
+    if (queue.deleted > MAX_DELETED_PART * queue.slots.size) {
+      queue.deleted = 0;
+      queue.slots.filter((each) => {
+        if (this.#states.get(each) !== State.DELETED) return true;
+        this.#free(each);
+        return false;
+      });
+    }
     if (queue.slots.size === 0) this.#queues.delete(target);
   }
 
