@@ -141,6 +141,15 @@ test("a count is charged to its client, and waits in that client's queue", async
   expect(await count()).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT });
 });
 
+test('counts cannot take the memory that batches need', async () => {
+  const { broker, produce } = await start();
+  const taken = vi.spyOn(FairPool.prototype, 'tryTake');
+  await broker.queue('jobs').counts();
+  const pool = taken.mock.contexts[taken.mock.calls.findIndex(([, bytes]) => bytes === 4096)] as FairPool;
+  pool.take('mallory', pool.capacity);
+  expect(await produce([buildBatch([DELAYED], { baseOffset: SCHEDULER_REQUEST_OFFSET })])).toEqual([ErrorCode.NONE]);
+});
+
 test('a batch of copied messages is charged to its client', async () => {
   const { produce } = await start();
   refuseCharges();
