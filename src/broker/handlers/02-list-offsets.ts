@@ -127,11 +127,11 @@ export const listOffsets = handler({
 
 /** A count is a request to the scheduler, so it is charged like a batch that waits for it. */
 async function countScheduled(partition: Partition, client: string, broker: BrokerContext): Promise<number> {
-  if (!broker.expandedBatches.tryTake(client, WAITING_BYTES)) throw noRoomError();
+  if (!broker.waitingCounts.tryTake(client, WAITING_BYTES)) throw noRoomError();
   try {
     return await broker.schedulerClient.count(partition, client);
   } finally {
-    broker.expandedBatches.release(client, WAITING_BYTES);
+    broker.waitingCounts.release(client, WAITING_BYTES);
   }
 }
 

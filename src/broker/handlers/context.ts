@@ -210,6 +210,8 @@ export interface BrokerContext extends ControllerContext {
   readonly schedulerClient: SchedulerClient;
   /** The bytes by which produced batches have grown during preparation, until they are stored (ADR 0126). */
   readonly expandedBatches: FairPool;
+  /** The bytes of the counts that wait for the scheduler. The pool is separate, since a count needs only Describe. */
+  readonly waitingCounts: FairPool;
   readonly transactionalWrites: TransactionalWrites;
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;

@@ -127,6 +127,7 @@ export function newControllerContext(
 }
 
 const EXPANDED_BATCHES_BYTES = 128 * 1024 ** 2;
+const WAITING_COUNTS_BYTES = 32 * 1024 ** 2;
 
 export interface BrokerParts extends NodeParts {
   readonly logs: LogManager;
@@ -159,6 +160,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     ...parts,
     listenerType: 'broker',
     expandedBatches: new FairPool(EXPANDED_BATCHES_BYTES),
+    waitingCounts: new FairPool(WAITING_COUNTS_BYTES),
     image: () => parts.metadata.image(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
     forward: (api, request, context) => channel.forward(api, request, context),
