@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
@@ -67,13 +67,19 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   const value = { ...target, dueMs: 0, key: null, value: null, headers: [], owner: 'mallory' };
   for (let id = 0; id < 20_000; id++) state.replay(id, id % 2, { kind: 'message', key: { id }, value });
   const batch = buildBatch([recordWith({ 'samsa-delay-ms': '1' })]);
+  const position = { producerEpoch: 0, baseSequence: 0 };
+  const request = { ...target, ...position, batch, transactionalId: 't' };
   const schedule = (producerId: number, owner: string) => () =>
-    new Scheduling({ ...target, producerId, owner, batch, transactionalId: 't' } as SchedulerRequest).step({
-      ...{ state, nowMs: 0, random: systemRandom, heldMs: 0, refusal: null },
+    new Scheduling({ ...request, producerId, owner } as SchedulerRequest).step({
+      ...{ state, nowMs: 0, random: systemRandom, heldMs: 0, refusal: null, refusalToResume: () => null },
     });
   expect(schedule(2, 'mallory')).toThrow('commit more often');
   expect(schedule(0, 'accomplice')).toThrow('commit more often');
   expect(schedule(2, 'alice')).not.toThrow();
+  const batches = [{ ...position, count: 1, storedCount: 0, result: 50_000 }];
+  const unfinished = { timestampMs: 0, owner: 'mallory', batches };
+  state.replay(20_000, -1, { kind: 'receipts', key: { ...target, producerId: 3 }, value: unfinished });
+  expect(schedule(3, 'mallory')).toThrow('commit more often');
   state.endTransaction(0, false);
   expect(schedule(2, 'mallory')).not.toThrow();
 });
@@ -166,6 +172,24 @@ test('a client cannot schedule an unlimited number of messages by sending batche
   expect([await send(0, {}), await send(30, {})]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
   expect([await send(0, later), await send(30, later)]).toEqual([ErrorCode.NONE, ErrorCode.POLICY_VIOLATION]);
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
+});
+
+test.each([
+  ['800', 'NONE'],
+  ['600', 'POLICY_VIOLATION'],
+] as const)('resuming a partly stored batch may exceed a limit of %s only so far (%s)', async (limit, error) => {
+  const broker = await start({ 'samsa.scheduler.max.messages': limit });
+  const { step } = Scheduling.prototype;
+  const steps = vi.spyOn(Scheduling.prototype, 'step');
+  onTestFinished(() => steps.mockRestore());
+  // The first step stores 500 messages.
+  steps.mockImplementationOnce(step).mockImplementationOnce(() => {
+    throw new KafkaError('INVALID_TXN_STATE', 'interrupted');
+  });
+  const header = { baseOffset: SCHEDULER_REQUEST_OFFSET, producerId: 7, producerEpoch: 0, baseSequence: 0 };
+  const batch = buildBatch(Array(1200).fill(recordWith({ 'samsa-delay-ms': String(HOUR_MS) })), header);
+  expect((await produce(broker, batch)).errorCode).toBe(ErrorCode.INVALID_TXN_STATE);
+  expect((await produce(broker, batch)).errorCode).toBe(ErrorCode[error]);
 });
 
 test('a scheduled record can have 1,000 headers, which are charged as objects', async () => {

@@ -13,7 +13,7 @@ test('a message that was stored with a sequential ID can still be cancelled by i
   const [key, value] = [KEY, VALUE].map((hex) => Buffer.from(hex.replaceAll(' ', ''), 'hex'));
   const state = new SchedulerState();
   state.replay(0, -1, schedulerRecordSerde.decode(key!, value!)!);
-  const situation = { state, nowMs: 0, heldMs: 0, refusal: null, random: seededRandom(1) };
+  const situation = { state, nowMs: 0, heldMs: 0, refusal: null, refusalToResume: () => null, random: seededRandom(1) };
   const request = decodeRequest(encodeRequest({ topicId: TOPIC_ID, partition: 0, cancelledId: 17 }));
   expect(cancel(situation, request)).toEqual({
     records: [{ kind: 'message', key: { id: 17 }, value: null }],
