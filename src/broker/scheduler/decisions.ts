@@ -42,6 +42,8 @@ export interface Situation {
   readonly heldMs: number;
   /** The reason why new messages are being rejected, or null if the scheduler has capacity for them. */
   readonly refusal: string | null;
+  /** The same for the rest of a partly stored batch, which has higher limits so that it can finish after a failover. */
+  readonly refusalToResume: () => string | null;
 }
 
 /**
@@ -113,13 +115,13 @@ export class Scheduling {
   }
 
   /** Skips the messages that an earlier attempt has stored, and returns the first ID. */
-  #begin({ state, random, refusal }: Situation): number {
+  #begin({ state, random, refusal, refusalToResume }: Situation): number {
     const earlier = findReceipt(state, this.#request, this.#batch.count);
-    if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
+    const left = this.#batch.count - (earlier?.storedCount ?? 0);
+    const reason = earlier === undefined ? refusal : refusalToResume();
+    if (left > 0 && reason !== null) throw new KafkaError('POLICY_VIOLATION', reason);
     const { transactionalId, producerId, owner } = this.#request;
-    const isTooMany =
-      transactionalId !== null && state.uncommittedCount(producerId, owner) + this.#batch.count > MAX_UNCOMMITTED;
-    if (earlier === undefined && isTooMany) {
+    if (left > 0 && transactionalId !== null && state.uncommittedCount(producerId, owner) + left > MAX_UNCOMMITTED) {
       const limit = `one user's open transactions can have ${MAX_UNCOMMITTED} delayed messages per scheduler partition`;
       throw new KafkaError('POLICY_VIOLATION', `${limit}; commit more often`);
     }

@@ -171,7 +171,8 @@ export class MessageScheduler implements Coordinator {
       }
       const heldMs = expiryClock.deliveryLagMs;
       const refusal = this.#refusal(request, request.isAppended);
-      const situation = { state, nowMs: clock.now(), random, heldMs, refusal };
+      const refusalToResume = () => this.#refusal(request, true);
+      const situation = { state, nowMs: clock.now(), random, heldMs, refusal, refusalToResume };
       if (request.isCopy) {
         if (isMirrorTopic(image(), topicId)) return storeCopies(situation, request);
         throw new KafkaError('INVALID_TOPIC_EXCEPTION', 'delayed messages can be copied only into a mirror topic');
