@@ -319,3 +319,36 @@ test('expired receipts are not all removed in one turn', async () => {
   await expect.poll(() => broker.clock.advance(60_000).then(removed)).toBeGreaterThanOrEqual(1200);
   expect(most()).toBeLessThanOrEqual(1000);
 });
+
+test.each([false, true])(
+  'no batch is acknowledged ahead of a refused one whose delayed records are missing (transactional: %s)',
+  async (isTransactional) => {
+    const { broker, connect } = await start();
+    const { header, begin } = await oldProducer(await connect());
+    if (isTransactional) await begin();
+    const first = buildBatch([PLAIN, DELAYED], { ...header, isTransactional });
+    const second = buildBatch([PLAIN], { ...header, isTransactional, baseSequence: 2 });
+    const send = async (client: RawClient, records: Buffer) => {
+      const topicData = [{ name: 'jobs', partitionData: [{ index: 0, records }] }];
+      const request = { transactionalId: isTransactional ? 'shop' : null, acks: 1, timeoutMs: NEVER_MS, topicData };
+      return (await client.request(api.produce, 9, request)).responses[0]!.partitionResponses[0]!.errorCode;
+    };
+    const { tryTake } = FairPool.prototype;
+    const refuseFirst = async (): Promise<RawClient> => {
+      const client = await connect();
+      const taken = vi.spyOn(FairPool.prototype, 'tryTake');
+      taken.mockImplementation(function (this: FairPool, owner, amount = 1) {
+        return amount < 4096 && tryTake.call(this, owner, amount);
+      });
+      expect(await send(client, first)).toBe(ErrorCode.REQUEST_TIMED_OUT);
+      taken.mockRestore();
+      return client;
+    };
+    vi.spyOn(SchedulerClient.prototype, 'request').mockRejectedValueOnce(new KafkaError('REQUEST_TIMED_OUT', 'down'));
+    await expect(send(await connect(), first)).rejects.toThrow('connection closed');
+    await expect(send(await refuseFirst(), second)).rejects.toThrow('connection closed');
+    const inOrder = await refuseFirst();
+    expect([await send(inOrder, first), await send(inOrder, second)]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
+    expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 2 });
+  },
+);
