@@ -4,7 +4,7 @@
  */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
@@ -28,7 +28,13 @@ import {
 import type { PartitionWrite, ProduceCall, ProduceRequest } from './produce-extensions/partition-write.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
-import { rejectBatch, type SequenceRange, sequenceRangeOf } from './shared/rejected-batches.ts';
+import {
+  awaitRetry,
+  overtakesRetry,
+  rejectBatch,
+  type SequenceRange,
+  sequenceRangeOf,
+} from './shared/rejected-batches.ts';
 import {
   checkTransaction,
   isTransactional,
@@ -187,6 +193,11 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     }
   }
 
+  /** Closes the connection instead of responding, once all appends have completed. */
+  disconnect(reason: string): void {
+    this.#closing = new CloseConnection(reason);
+  }
+
   failed(closing: CloseConnection | undefined): void {
     this.#hasFailures = true;
     this.#closing = closing ?? this.#closing;
@@ -217,10 +228,9 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   readonly #topic: Topic;
   #partition: Partition | undefined;
   #reachedLog = false;
-  /**
-   * The batch's sequence numbers. Set only for batches from an idempotent producer that are not part of a transaction.
-   */
+  /** The batch's sequence numbers. Set only for batches from an idempotent producer. */
   #sequences: SequenceRange | undefined;
+  #isTransactional = false;
   /** The partition leader, which notifies this object when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
@@ -248,12 +258,10 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
       if (startExtension(this, topic, records)) return;
       const partition = this.authorize(topic);
       const batch = this.checkBatch(partition, records);
-      if (isTransactional(records)) {
-        this.#appendInTransaction(partition, batch);
-      } else {
-        this.#sequences = sequenceRangeOf(batch);
-        this.#append(partition, batch);
-      }
+      this.#sequences = sequenceRangeOf(batch);
+      this.#isTransactional = isTransactional(records);
+      if (this.#isTransactional) this.#appendInTransaction(partition, batch);
+      else this.#append(partition, batch);
     } catch (thrown) {
       this.refused(thrown);
     }
@@ -339,6 +347,10 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
 
   appended(info: AppendInfo): void {
     this.#appended = info;
+    // See `ScheduledRecords.disconnectionAfter`.
+    if (this.#sequences && overtakesRetry(this.produce.context.session, this.#partition!, this.#sequences)) {
+      this.produce.disconnect('the preceding batch may have scheduled records, and must be retried first');
+    }
     if (this.#scheduled === undefined) this.#releaseMemory();
     if (this.#leader === undefined) {
       this.committed();
@@ -386,10 +398,13 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
 
   refused(thrown: unknown): void {
     this.#releaseMemory();
-    const { context, broker } = this.produce;
+    const { context, broker, isFromBroker } = this.produce;
     let error = toKafkaError(thrown);
     if (this.#sequences !== undefined && this.#appended === undefined) {
-      error = rejectBatch(context.session, this.#partition!, this.#sequences, error);
+      if (!this.#isTransactional) error = rejectBatch(context.session, this.#partition!, this.#sequences, error);
+      if (isRetriable(error.error) && !isFromBroker && broker.schedulerClient.isInUse) {
+        awaitRetry(context.session, this.#partition!, this.#sequences);
+      }
     }
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {

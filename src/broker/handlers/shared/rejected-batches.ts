@@ -11,11 +11,15 @@ import type { Partition } from '../../replication/partition.ts';
 import type { ClientSession } from '../request-context.ts';
 
 const SEQUENCE_COUNT = 2 ** 31;
+const MAX_IN_FLIGHT = 5;
 
 export type SequenceRange = Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence' | 'lastSequence'>;
 
 /** The last batch that was rejected with a retriable error, for each connection and partition. */
 const lastRejected = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange>>();
+
+/** The latest batches that were passed to `awaitRetry`, for each connection and partition. */
+const awaited = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange[]>>();
 
 /** Returns the batch's range of sequence numbers, or `undefined` if the batch is not from an idempotent producer. */
 export function sequenceRangeOf(records: Buffer): SequenceRange | undefined {
@@ -47,6 +51,27 @@ export function rejectBatch(
   if (isRetriable(error.error)) rejected.set(partition, batch);
   else rejected.delete(partition);
   return error;
+}
+
+/**
+ * Remembers a batch that was rejected with a retriable error. An earlier attempt may have appended it without storing
+ * its scheduled records (ADR 0098), in which case the log accepts the next batch.
+ */
+export function awaitRetry(session: ClientSession, partition: Partition, batch: SequenceRange): void {
+  const byPartition = awaited.get(session) ?? new WeakMap<Partition, SequenceRange[]>();
+  awaited.set(session, byPartition);
+  byPartition.set(partition, [...(byPartition.get(partition) ?? []), batch].slice(-MAX_IN_FLIGHT));
+}
+
+/** Records that the log has accepted a batch, and returns whether the preceding one has yet to be retried. */
+export function overtakesRetry(session: ClientSession, partition: Partition, batch: SequenceRange): boolean {
+  const byPartition = awaited.get(session);
+  const batches = byPartition?.get(partition);
+  if (byPartition === undefined || batches === undefined || batches.length === 0) return false;
+  const isOther = (each: SequenceRange): boolean =>
+    each.producerId !== batch.producerId || (each.baseSequence !== batch.baseSequence && !follows(batch, each));
+  byPartition.set(partition, batches.filter(isOther));
+  return batches.some((each) => follows(batch, each));
 }
 
 function follows(batch: SequenceRange, previous: SequenceRange): boolean {
