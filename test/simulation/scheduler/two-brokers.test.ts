@@ -6,6 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import * as api from '../../support/apis.ts';
@@ -26,6 +27,28 @@ it.each([0, 1, -1])('a record that is scheduled with acks=%i and a timeout of 0 
   await world.run(3000);
   if (acks === 1) expect((await sent)?.responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.NONE);
   expect(await world.metric('samsa_scheduler_delivered_total')).toBe(1);
+});
+
+it.each([
+  ['Samsa', 'NONE'],
+  ['Kafka', 'POLICY_VIOLATION'],
+] as const)('with a %s follower, an idempotent batch with a schedule header gets %s', async (follower, error) => {
+  const { fetched } = FollowerProgress.prototype;
+  const fetches = vi.spyOn(FollowerProgress.prototype, 'fetched');
+  onTestFinished(() => fetches.mockRestore());
+  fetches.mockImplementation(function (this: FollowerProgress, fetch, nowMs) {
+    fetched.call(this, follower === 'Kafka' ? { ...fetch, isSamsa: false } : fetch, nowMs);
+  });
+  const world = await ObservedCluster.start([1, 2], SETTINGS);
+  await world.finish(new Producer(world.client).send('orders', [{ value: 'replicated' }]));
+  const link = await world.finish(world.client.at({ host: 'node1', port: 9092 }));
+  const headers = [{ key: 'samsa-delay-ms', value: Buffer.from(String(DAY_MS)) }];
+  const producer = { producerId: 7_000_000, producerEpoch: 0, baseSequence: 0 };
+  const batch = buildBatch([{ timestamp: 0, key: null, value: null, headers }], producer);
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: batch }] }];
+  const sent = link.send(api.produce, { acks: -1, timeoutMs: 10_000, topicData }, { maxVersion: 12 });
+  expect((await world.finish(sent)).responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode[error]);
+  expect(world.log(1).logEndOffset).toBe(error === 'NONE' ? 2 : 1);
 });
 
 it.each([
