@@ -200,6 +200,11 @@ export class Leader {
     return this.#followers.some(({ isSamsa, brokerId }) => !isSamsa && this.#maximalIsr.includes(brokerId));
   }
 
+  /** Whether a follower has fetched in this leader epoch without identifying itself as Samsa. */
+  get hasKafkaFollower(): boolean {
+    return this.#followers.some(({ isSamsa, brokerEpoch }) => !isSamsa && brokerEpoch !== undefined);
+  }
+
   // In-sync replicas
 
   /**

@@ -116,6 +116,11 @@ export class ScheduledRecords {
 
   /** Throws if the scheduler accepts no new messages for the partition. */
   constructor(produce: ProduceCall, partition: Partition, batch: Buffer, isDuplicate: boolean) {
+    // As the next leader, Apache Kafka would acknowledge a retry as a duplicate, without storing these records.
+    if (!isDuplicate && new BatchView(batch).producerId >= 0 && partition.leader.hasKafkaFollower) {
+      const problem = `${partition.name} has an Apache Kafka replica, so a leader change could lose delayed records`;
+      throw new KafkaError('POLICY_VIOLATION', `${problem}. Reassign it to Samsa brokers`);
+    }
     if (!isDuplicate) produce.broker.schedulerClient.checkAccepts(partition, ownerOf(produce));
     this.#produce = produce;
     this.#partition = partition;
