@@ -181,6 +181,17 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 1);
   });
 
+  it('does not leave a verification behind for every epoch that the coordinator rejected', async () => {
+    const { log } = await openLog();
+    const rejected = Array.from({ length: 1000 }, (_, epoch) => {
+      const verification = begin(log, epoch);
+      verification?.end(new KafkaError('INVALID_PRODUCER_EPOCH', 'nobody has this epoch'));
+      return verification;
+    });
+    const kept = rejected.filter((verification, epoch) => begin(log, epoch) === verification);
+    expect(kept.length).toBeLessThanOrEqual(10);
+  });
+
   it('is verified again after its verification has expired', async () => {
     const { log, clock } = await openLog({}, { producerIdExpirationMs: 1000 });
     const { producers } = log;
