@@ -9,6 +9,9 @@ import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 
+/** Per producer ID. A refused verification is kept for its `lowestSequence`, but a client can claim every epoch. */
+const REFUSED_KEPT = 8;
+
 /** The fields of a transactional batch that verification needs. */
 export interface TransactionalBatch {
   readonly producerId: number;
@@ -49,10 +52,13 @@ export class Verification {
    * because any client can claim the producer ID.
    */
   readonly #waiting = new Map<string, VerificationListener[]>();
+  readonly #onRefused: () => void;
 
-  constructor({ producerEpoch, baseSequence }: TransactionalBatch, addsPartition: boolean, sinceMs: number) {
-    this.producerEpoch = producerEpoch;
-    this.lowestSequence = baseSequence;
+  /** @param onRefused called when the verification has failed, and no batch waits for it any longer */
+  constructor(batch: TransactionalBatch, addsPartition: boolean, sinceMs: number, onRefused: () => void) {
+    this.#onRefused = onRefused;
+    this.producerEpoch = batch.producerEpoch;
+    this.lowestSequence = batch.baseSequence;
     this.addsPartition = addsPartition;
     this.sinceMs = sinceMs;
   }
@@ -73,6 +79,7 @@ export class Verification {
     this.isVerified ||= error === undefined;
     const listeners = this.#waiting.get(idKey) ?? [];
     this.#waiting.delete(idKey);
+    if (!this.isVerified && this.#waiting.size === 0) this.#onRefused();
     for (const listener of listeners) {
       if (error === undefined) listener.verified();
       else listener.refused(error);
@@ -82,26 +89,28 @@ export class Verification {
 
 export class Verifications {
   /**
-   * Verifications by producer ID, usually one per producer. Each epoch is verified independently, because any client
-   * can claim a higher epoch and only the coordinator knows which one is valid.
+   * Verifications by producer ID and epoch, usually one per producer. Each epoch is verified independently, because any
+   * client can claim a higher epoch and only the coordinator knows which one is valid.
    */
-  readonly #byProducer = new Map<IntegerKey, Verification[]>();
+  readonly #byProducer = new Map<IntegerKey, Map<number, Verification>>();
 
   get({ producerId, producerEpoch }: TransactionalBatch): Verification | undefined {
-    return this.#byProducer.get(integerKey(producerId))?.find((each) => each.producerEpoch === producerEpoch);
+    return this.#byProducer.get(integerKey(producerId))?.get(producerEpoch);
   }
 
   /** Starts verifying the batch's transaction, or returns the verification that is already in progress. */
   begin(batch: TransactionalBatch, addsPartition: boolean, nowMs: number): Verification {
-    const running = this.get(batch);
+    const { producerId, producerEpoch, baseSequence } = batch;
+    const byEpoch = getOrInsert(this.#byProducer, integerKey(producerId), () => new Map<number, Verification>());
+    const running = byEpoch.get(producerEpoch);
     if (running !== undefined) {
-      running.lowestSequence = Math.min(running.lowestSequence, batch.baseSequence);
+      running.lowestSequence = Math.min(running.lowestSequence, baseSequence);
       return running;
     }
-    const begun = new Verification(batch, addsPartition, nowMs);
-    const others = this.#byProducer.get(integerKey(batch.producerId));
-    if (others === undefined) this.#byProducer.set(integerKey(batch.producerId), [begun]);
-    else others.push(begun);
+    const begun: Verification = new Verification(batch, addsPartition, nowMs, () => {
+      if (byEpoch.size > REFUSED_KEPT && byEpoch.get(producerEpoch) === begun) byEpoch.delete(producerEpoch);
+    });
+    byEpoch.set(producerEpoch, begun);
     return begun;
   }
 
@@ -120,25 +129,18 @@ export class Verifications {
       each.addsPartition &&
       each.producerEpoch === producerEpoch &&
       (transactionVersion >= 2 || !each.isVerified);
-    if (transactionVersion < 2) for (const each of running) if (isOfNext(each)) each.markerCount++;
-    this.#keep(
-      integerKey(producerId),
-      running.filter((each) => each.producerEpoch > producerEpoch || isOfNext(each)),
-    );
+    if (transactionVersion < 2) for (const each of running.values()) if (isOfNext(each)) each.markerCount++;
+    this.#keep(integerKey(producerId), (each) => each.producerEpoch > producerEpoch || isOfNext(each));
   }
 
   removeExpired(nowMs: number, expirationMs: number): void {
-    for (const [key, running] of this.#byProducer) {
-      this.#keep(
-        key,
-        running.filter(({ sinceMs }) => nowMs - sinceMs < expirationMs),
-      );
-    }
+    for (const key of this.#byProducer.keys()) this.#keep(key, ({ sinceMs }) => nowMs - sinceMs < expirationMs);
   }
 
-  #keep(key: IntegerKey, running: Verification[]): void {
-    if (running.length > 0) this.#byProducer.set(key, running);
-    else this.#byProducer.delete(key);
+  #keep(key: IntegerKey, isKept: (each: Verification) => boolean): void {
+    const byEpoch = this.#byProducer.get(key)!;
+    for (const each of byEpoch.values()) if (!isKept(each)) byEpoch.delete(each.producerEpoch);
+    if (byEpoch.size === 0) this.#byProducer.delete(key);
   }
 }
 
