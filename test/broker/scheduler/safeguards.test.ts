@@ -1,5 +1,7 @@
 /** Tests how delayed messages, retries and dead letters interact with quotas, limits, ACLs and unexpected headers. */
 import { once } from 'node:events';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -94,6 +96,25 @@ test('only its owner can continue a transaction that was open when the scheduler
   expect(join('evil', 'mallory')).toThrow('another user');
   expect(join('shop', 'alice')).not.toThrow();
   expect(join('shop', 'alice at another address')).not.toThrow();
+});
+
+test('the scheduler does not keep the long IDs of open transactions', () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  const usedBytes = (): number => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const state = new SchedulerState();
+  const join = (producerId: number) => {
+    const transactionalId = Buffer.alloc(32_000, `${producerId} `).toString();
+    return state.join({ producerId, transactionalId, owner: 'mallory' }, systemRandom);
+  };
+  const before = usedBytes();
+  const tokens = Array.from({ length: 1000 }, (_, producerId) => join(producerId));
+  // The IDs have 32 MB.
+  expect(usedBytes() - before).toBeLessThan(16e6);
+  expect(join(0)).toBe(tokens[0]);
 });
 
 test('a transaction ends in one scheduler partition per event loop turn', async () => {
