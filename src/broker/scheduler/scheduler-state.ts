@@ -1,4 +1,5 @@
 /** The state of one __scheduled_messages partition. It changes only through `replay`, `join` and `endTransaction`. */
+import { createHash } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../protocol/records/record.ts';
 import { partitionKey } from '../../../protocol/topic-partition.ts';
@@ -40,7 +41,7 @@ export class SchedulerState {
   /** Their number, by the owner of each transaction's first message. */
   readonly #uncommittedCounts = new Map<string, number>();
   /** The open transactions that have sent a request since the partition was loaded, by producer ID. Not stored. */
-  readonly #joined = new Map<IntegerKey, { readonly transactionalId: string | null; readonly token: number }>();
+  readonly #joined = new Map<IntegerKey, { readonly idDigest: string; readonly token: number }>();
   #nextNumber = 0;
 
   get targets(): Iterable<Target> {
@@ -75,15 +76,17 @@ export class SchedulerState {
     random: Pick<Random, 'bytes'>,
   ): number {
     const key = integerKey(producerId);
+    // An ID can take 64 KB, and nobody is charged for this entry.
+    const idDigest = createHash('sha256').update(String(transactionalId)).digest('base64');
     const joined = getOrInsert(this.#joined, key, () => {
       // The log has no transactional IDs, so only its owner identifies a transaction that was loaded.
       if ((this.#uncommitted.get(key)?.owner || owner) !== owner) {
         const message = `another user or address began the transaction of producer ${producerId}; abort it and retry`;
         throw new KafkaError('INVALID_TXN_STATE', message);
       }
-      return { transactionalId, token: random.bytes(6).readUIntBE(0, 6) };
+      return { idDigest, token: random.bytes(6).readUIntBE(0, 6) };
     });
-    if (joined.transactionalId === transactionalId) return joined.token;
+    if (joined.idDigest === idDigest) return joined.token;
     throw new KafkaError('INVALID_PRODUCER_ID_MAPPING', `producer ${producerId} has another transactional ID`);
   }
 
