@@ -352,3 +352,17 @@ test.each([false, true])(
     expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 2 });
   },
 );
+
+test('a cancellation without a producer ID fails if its outcome is unknown', async () => {
+  const { broker, produce } = await start();
+  const { id } = await broker.queue('jobs').add(1, { delayMs: HOUR_MS });
+  const { handle } = MessageScheduler.prototype;
+  const handled = vi.spyOn(MessageScheduler.prototype, 'handle');
+  handled.mockImplementationOnce(async function (this: MessageScheduler, ...args) {
+    await handle.apply(this, args);
+    throw new KafkaError('NOT_COORDINATOR', 'the leader has changed');
+  });
+  const headers = [{ key: 'samsa-cancel', value: Buffer.from(id!.split(':')[2]!) }];
+  const batch = buildBatch([{ ...PLAIN, headers }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
+  expect(await produce([batch])).toEqual([ErrorCode.REQUEST_TIMED_OUT]);
+});
