@@ -19,7 +19,7 @@ function parseScheduleId(id: unknown): { topic: string; partition: number; numbe
 /**
  * Cancels a delayed message. Resolves with true if the message will never be delivered, or with false if it was already
  * delivered or cancelled.
- * @param send sends the cancellation; it must be idempotent, so that a retry reports the original outcome
+ * @param send sends the cancellation; if it retries, it must be idempotent, so that it reports the original outcome
  */
 export async function cancelScheduled(
   cluster: Pick<Cluster, 'metadata' | 'retrying'>,

@@ -100,8 +100,8 @@ export class SchedulerClient {
 
   /**
    * Sends a request to the scheduler after the owner's earlier ones, and resolves with `SchedulerResponse.result`.
-   * Retries until `timeoutMs` from now, unless a retry could store a message twice. `request.batch` must stay valid
-   * until the promise settles, and the caller must charge its client until then.
+   * Retries until `timeoutMs` from now, unless a retry could store a message twice or misreport a cancellation.
+   * `request.batch` must stay valid until the promise settles, and the caller must charge its client until then.
    */
   request(
     target: TargetPartition,
@@ -152,7 +152,8 @@ export class SchedulerClient {
       });
       return unlessAborted(this.#send(target, request.owner ?? '', batch, check), signal);
     };
-    const isIdempotent = request.batch === undefined || request.isCopy === true || (request.producerId ?? -1) >= 0;
+    const isQuery = request.batch === undefined && request.cancelledId === undefined;
+    const isIdempotent = isQuery || request.isCopy === true || (request.producerId ?? -1) >= 0;
     const backoffMs = (failure: unknown, retries: number): number => {
       const { error, message } = toKafkaError(failure);
       if (!isRetriable(error) && error !== 'CONCURRENT_TRANSACTIONS') throw failure;
