@@ -15,6 +15,7 @@ import { FairPool } from '../../../src/common/collections/fair-pool.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
 const HOUR_MS = 3_600_000;
@@ -365,4 +366,17 @@ test('a cancellation without a producer ID fails if its outcome is unknown', asy
   const headers = [{ key: 'samsa-cancel', value: Buffer.from(id!.split(':')[2]!) }];
   const batch = buildBatch([{ ...PLAIN, headers }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
   expect(await produce([batch])).toEqual([ErrorCode.REQUEST_TIMED_OUT]);
+});
+
+test("a long transactional ID counts toward its owner's window", async () => {
+  const queue = new RequestQueue(new SimulatedClock());
+  const request = { owner: 'mallory', batch: null, transactionalId: 'x'.repeat(30_000) };
+  let [running, most] = [0, 0];
+  const work = async (): Promise<void> => {
+    most = Math.max(most, ++running);
+    await new Promise((resolve) => setImmediate(resolve));
+    running--;
+  };
+  await Promise.all(Array.from({ length: 10 }, () => queue.inOrder(request, 0, work)));
+  expect(most).toBe(2);
 });
