@@ -22,7 +22,7 @@ const LARGE_BYTES = 4 * WINDOW_BYTES;
 /** For all owners together, because a batch is copied several times on its way. */
 const ALL_LARGE_BYTES = 8 * 1024 ** 2;
 
-type Queued = Pick<SchedulerRequest, 'owner' | 'batch'>;
+type Queued = Pick<SchedulerRequest, 'owner' | 'batch'> & Partial<Pick<SchedulerRequest, 'transactionalId'>>;
 
 export class RequestQueue {
   readonly #turns: TurnBudget;
@@ -35,13 +35,13 @@ export class RequestQueue {
   }
 
   /** Calls `work` once the owner's earlier requests for the partition have started, and have left room for this one. */
-  async inOrder<T>({ owner, batch }: Queued, partition: number, work: () => Promise<T>): Promise<T> {
+  async inOrder<T>({ owner, batch, transactionalId }: Queued, partition: number, work: () => Promise<T>): Promise<T> {
     // The batch may not have been validated yet.
     const batchBytes = batch ? batch.length + RECORD_BYTES * Math.max(0, new BatchView(batch).count) : 0;
     const key = `${partition} ${owner}`;
     const window = getOrInsert(this.#windows, key, () => new Semaphore(() => WINDOW_BYTES));
     try {
-      return await window.run(undefined, work, REQUEST_BYTES + batchBytes);
+      return await window.run(undefined, work, REQUEST_BYTES + batchBytes + Buffer.byteLength(transactionalId ?? ''));
     } finally {
       if (window.isIdle && this.#windows.get(key) === window) this.#windows.delete(key);
     }

@@ -128,7 +128,7 @@ export class SchedulerClient {
     const deadlineMs = this.#options.clock.monotonic() + timeoutMs;
     const partition = this.#options.partitionFor(target.name);
     const work = () => this.#request(sender, target, request, deadlineMs, hooks);
-    return this.#queue.inOrder({ owner: sender, batch: request.batch ?? null }, partition, work);
+    return this.#queue.inOrder({ ...request, owner: sender, batch: request.batch ?? null }, partition, work);
   }
 
   async #request(
