@@ -406,6 +406,7 @@ export class Log {
     | 'ongoingCount'
     | 'beginVerification'
     | 'check'
+    | 'remembers'
     | 'oldestTransactionTimestamp'
     | 'transactionFirstOffset'
   > {

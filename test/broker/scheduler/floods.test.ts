@@ -6,6 +6,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
 import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
+import { Partition } from '../../../src/broker/replication/partition.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
@@ -353,6 +354,20 @@ test.each([false, true])(
     expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 2 });
   },
 );
+
+test('a batch is acknowledged as in Apache Kafka if the refused one before it is not in the log', async () => {
+  const client = await (await start()).connect();
+  const send = async (baseSequence: number) => {
+    const records = buildBatch([PLAIN], { producerId: 7, producerEpoch: 0, baseSequence });
+    const topicData = [{ name: 'jobs', partitionData: [{ index: 0, records }] }];
+    const { responses } = await client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+    return responses[0]!.partitionResponses[0]!.errorCode;
+  };
+  vi.spyOn(Partition.prototype, 'startAppend').mockImplementationOnce(() => {
+    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'not yet');
+  });
+  expect([await send(0), await send(1)]).toEqual([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]);
+});
 
 test('a cancellation without a producer ID fails if its outcome is unknown', async () => {
   const { broker, produce } = await start();

@@ -63,7 +63,11 @@ export function awaitRetry(session: ClientSession, partition: Partition, batch: 
   byPartition.set(partition, [...(byPartition.get(partition) ?? []), batch].slice(-MAX_IN_FLIGHT));
 }
 
-/** Records that the log has accepted a batch, and returns whether the preceding one has yet to be retried. */
+/**
+ * Records that the log has accepted a batch, and returns whether the preceding one is in the log but has yet to be
+ * retried. The log accepts any sequence number from an unknown producer, so the preceding batch can also be absent. Its
+ * retry would then be out of sequence, and a producer that had no response for this batch would write it again.
+ */
 export function overtakesRetry(session: ClientSession, partition: Partition, batch: SequenceRange): boolean {
   const byPartition = awaited.get(session);
   const batches = byPartition?.get(partition);
@@ -71,7 +75,7 @@ export function overtakesRetry(session: ClientSession, partition: Partition, bat
   const isOther = (each: SequenceRange): boolean =>
     each.producerId !== batch.producerId || (each.baseSequence !== batch.baseSequence && !follows(batch, each));
   byPartition.set(partition, batches.filter(isOther));
-  return batches.some((each) => follows(batch, each));
+  return batches.some((each) => follows(batch, each) && partition.log.producers.remembers(each));
 }
 
 function follows(batch: SequenceRange, previous: SequenceRange): boolean {
