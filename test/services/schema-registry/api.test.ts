@@ -148,6 +148,19 @@ describe('references', () => {
     },
   );
 
+  test.each([
+    { context: '.c', length: 1001 },
+    { context: `.${'c'.repeat(255)}`, length: 1 },
+  ])('a schema whose references the registry would not load is refused ($length)', async ({ context, length }) => {
+    await register('item', avro(['sku'], 'Item'));
+    const references = Array(length).fill({ name: 'Item', subject: ':.:item', version: 1 });
+    const order = { ...avro([{ name: 'item', type: 'Item' }]), references };
+    expect(await register(`:${context}:order`, order)).toMatchObject({
+      error_code: 42_201,
+      message: expect.stringContaining('at most 1000 references'),
+    });
+  });
+
   test('a lookup also finds an Avro schema if the request has its references inlined', async () => {
     const item = avro(['sku'], 'Item');
     const whole = avro([{ name: 'item', type: JSON.parse(item.schema) }]);

@@ -17,6 +17,7 @@ import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/cl
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 import { AUTHORIZER, type Site, Sites } from './sites.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -250,4 +251,17 @@ it('a source cannot delete a subject that this cluster registers during a sync',
   await world.finish(appendAt(old.cluster, place, 1, [deletion('pay-value')]));
   await world.promote(fresh);
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([copied, own]);
+});
+
+it.each([
+  ['a context of 256 characters', `:.${'x'.repeat(255)}:a`, 1, 0],
+  ['1,001 references', 'a', 1001, 0],
+  ['a context of 255 characters and 1,000 references', `:.${'x'.repeat(254)}:a`, 1000, 1],
+])('the references of a schema with %s are expanded only within the limits', (_, subject, length, kept) => {
+  const stored = schema(subject, 1, { references: Array(length).fill({ name: 'b', subject: 'b', version: 1 }) });
+  const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: false };
+  const { records, notCopied } = runToEnd(selectSchemas([stored], [], scope));
+  const state = new RegistryState();
+  state.apply(stored, 0);
+  expect([records.length, state.subjects().length, notCopied.length]).toEqual([kept, kept, 1 - kept]);
 });
