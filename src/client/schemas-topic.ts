@@ -18,6 +18,19 @@ export interface SchemaRecord {
   readonly value: string | null;
 }
 
+export const MAX_REFERENCES = 1000;
+export const MAX_REFERRING_CONTEXT_CHARS = 255;
+
+/**
+ * Whether a schema's references are too large to resolve. Each one repeats the subject's context, so a small record
+ * could otherwise take gigabytes. The registry refuses such a schema, and readers skip it.
+ * @param subject a name such as `orders`, or `:.context:orders`
+ */
+export function exceedsReferenceLimits(subject: string, { length }: readonly unknown[]): boolean {
+  const context = /^:(\.[^:]*)/.exec(subject)?.[1] ?? '';
+  return length > (context.length > MAX_REFERRING_CONTEXT_CHARS ? 0 : MAX_REFERENCES);
+}
+
 const MAX_REPLICAS = 3;
 
 export async function createSchemasTopic(cluster: Cluster, name: string): Promise<void> {

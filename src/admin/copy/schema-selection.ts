@@ -1,11 +1,11 @@
 /** Chooses the schema registry records that a mirror or restore may apply to another registry (ADR 0132). */
 
 import { createHash } from 'node:crypto';
-import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { exceedsReferenceLimits, type SchemaRecord } from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { count, someOf } from '../../common/collections/wording.ts';
 import { areInConflict } from './schemas.ts';
 
 export interface SchemaScope {
@@ -119,14 +119,16 @@ export function* selectSchemas(
   );
   // `addSchemas` replaces only what it finds in the source's history, so restore what compaction has removed from that.
   const history = [...followed.filter(({ identity }) => isCopiedVersion?.(identity)), ...entries];
+  const malformed = source.length - entries.length;
   const sentences = [
-    [unselected, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
+    [malformed, `the copy skips ${count(malformed, 'malformed or oversized record')} of the schema registry`],
+    [unselected.size, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
     [
-      protectedSubjects,
+      protectedSubjects.size,
       `the source's deletions and settings are not applied to this cluster's own subjects: ${someOf(protectedSubjects)}`,
     ],
     [
-      settings,
+      settings.size,
       `the schema registry keeps its global ${[...settings].join(' and ')}, because other subjects depend on that`,
     ],
   ] as const;
@@ -140,7 +142,7 @@ export function* selectSchemas(
       .filter(({ record }) => !latest.get(record.key)!.record.value)
       .map(({ identity }) => identity),
     released: [...released],
-    notCopied: sentences.flatMap(([names, sentence]) => (names.size > 0 ? [sentence] : [])),
+    notCopied: sentences.flatMap(([size, sentence]) => (size > 0 ? [sentence] : [])),
   };
 }
 
@@ -169,7 +171,10 @@ function* selectedSubjects(
   const selected = new Set([...references.keys()].filter(isSelected));
   // The loop also visits the subjects that it adds.
   for (const subject of selected) {
-    for (const reference of references.get(subject)!) if (references.has(reference)) selected.add(reference);
+    for (const reference of references.get(subject)!) {
+      if (references.has(reference)) selected.add(reference);
+      yield;
+    }
     yield;
   }
   return selected;
@@ -196,6 +201,7 @@ function entryOf(record: SchemaRecord): Entry[] {
     const subject = subjectOf(key.subject, '.');
     const context = QUALIFIED.exec(subject ?? '')?.[1] ?? '.';
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];
+    if (exceedsReferenceLimits(subject ?? '', references)) return [];
     const version = Number(key.version ?? value.version);
     return [
       {

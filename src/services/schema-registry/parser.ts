@@ -3,6 +3,7 @@
  * main thread does not hold them (ADR 0077).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { MAX_REFERENCES } from '../../client/schemas-topic.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { MAX_DEPTH, type Source } from './formats/format.ts';
@@ -13,7 +14,6 @@ import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } f
 /** The maximum schema length in characters. Matches a topic's default batch size limit. */
 const MAX_LENGTH = 1024 * 1024;
 const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
-const MAX_REFERENCES = 1000;
 
 /** A schema that a client sent and that has passed validation. */
 export interface GivenSchema {

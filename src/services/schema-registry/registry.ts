@@ -1,5 +1,6 @@
 /** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import type { Cluster } from '../../client/cluster.ts';
+import { exceedsReferenceLimits, MAX_REFERENCES, MAX_REFERRING_CONTEXT_CHARS } from '../../client/schemas-topic.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
@@ -206,6 +207,11 @@ export class SchemaRegistry {
     // A request without schema text only updates metadata or rules.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
     if (given === undefined) throw invalidSchema('it is empty');
+    if (exceedsReferenceLimits(subject, given.references)) {
+      throw invalidSchema(
+        `it can have at most ${MAX_REFERENCES} references, and none in a context whose name has over ${MAX_REFERRING_CONTEXT_CHARS} characters`,
+      );
+    }
     const references = given.references.map((each) => {
       const latest = each.version === LATEST ? state.versions(referredSubject(each, subject)).at(-1) : undefined;
       return { ...each, version: latest?.version ?? each.version };

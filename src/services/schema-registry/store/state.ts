@@ -2,6 +2,7 @@
  * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
  */
 
+import { exceedsReferenceLimits } from '../../../client/schemas-topic.ts';
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
@@ -120,7 +121,8 @@ export class RegistryState {
         if (!isInteger(key.version)) return undefined;
         const stored = value && readSchemaValue(subject, key.version, value);
         if (stored === null) this.#remove(subject, key.version);
-        else if (stored !== undefined) this.#put({ ...stored, timestampMs });
+        else if (stored !== undefined && !exceedsReferenceLimits(subject, stored.references))
+          this.#put({ ...stored, timestampMs });
         return schemaKey({ subject, version: key.version });
       }
       case 'CONFIG':
@@ -188,9 +190,10 @@ export class RegistryState {
   }
 
   *#entriesOf({ subject, id, guid, references }: SchemaVersion): Generator<[Index<SchemaVersion>, string]> {
-    yield [this.#byId, `${id} ${contextOf(subject)}`];
+    const context = contextOf(subject);
+    yield [this.#byId, `${id} ${context}`];
     yield [this.#byGuid, guid];
-    for (const each of references) yield [this.#byReference, `${each.version} ${referredSubject(each, subject)}`];
+    for (const each of references) yield [this.#byReference, `${each.version} ${qualified(each.subject, context)}`];
   }
 
   #noteId(context: string, id: number): void {
