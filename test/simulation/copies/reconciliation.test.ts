@@ -265,3 +265,24 @@ it.each([
   state.apply(stored, 0);
   expect([records.length, state.subjects().length, notCopied.length]).toEqual([kept, kept, 1 - kept]);
 });
+
+it("a source cannot delete a copied version that this cluster's own schema refers to, even indirectly", () => {
+  const refersTo = (subject: string) => ({ references: [{ name: subject, subject, version: 1 }] });
+  const [base, common, other] = [schema('base', 1), schema('common', 2, refersTo('base')), schema('other', 3)];
+  const copied = [base, common, other];
+  const source = [...copied, ...copied.map(({ key }) => ({ key, value: null }))];
+  const scope = { selectsTopic: undefined, isCopy: (subject: string) => subject !== 'local', copiesMode: false };
+  const local = [...copied, schema('local', 4, refersTo('common'))];
+  const { records, notCopied } = runToEnd(selectSchemas(source, local, scope));
+  expect(records).toEqual([other, { key: other.key, value: null }]);
+  expect(notCopied).toEqual([expect.stringMatching(/own subjects: base, common$/)]);
+});
+
+it('the account names a subject whose setting no longer follows a compacted source', () => {
+  const level = (compatibilityLevel: string) => record({ keytype: 'CONFIG', subject: 'a' }, { compatibilityLevel });
+  const scope = { selectsTopic: undefined, isCopy: () => true, copiesMode: false };
+  const notCopied = (...settings: SchemaRecord[]) =>
+    runToEnd(selectSchemas([schema('a', 1), ...settings], [schema('a', 1), level('FULL')], scope)).notCopied;
+  expect(notCopied(level('FULL'), level('NONE'))).toEqual([]);
+  expect(notCopied(level('NONE'))).toEqual([expect.stringMatching(/settings or deletions of a are not copied/)]);
+});
