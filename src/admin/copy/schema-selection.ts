@@ -58,12 +58,15 @@ export function* selectSchemas(
   const entries = yield* entriesOf(source);
   const latest = byKey(entries);
   const local = byKey(yield* entriesOf(destination));
-  const own = new Set<string>();
+  const registered = new Set<string>();
   // Registries serialize the same key differently, so a version is identified by its parsed key.
   const ownVersions = new Map<string, SchemaRecord>();
   const known = new Set<string>();
-  for (const { type, identity } of entries) {
+  /** The keys whose local value is in the source's history. `addSchemas` keeps any other setting. */
+  const shared = new Set<string>();
+  for (const { type, identity, record } of entries) {
     if (type === 'SCHEMA') known.add(identity);
+    if (record.value === local.get(record.key)?.record.value) shared.add(record.key);
     yield;
   }
   const versions = [...local.values()].filter(
@@ -71,17 +74,18 @@ export function* selectSchemas(
   );
   for (const { subject, identity } of versions) {
     // A version that the source never had was registered here, whoever used the name first.
-    if (!(known.has(identity) || isCopiedVersion?.(identity)) || !isCopy(subject!)) own.add(subject!);
+    if (!(known.has(identity) || isCopiedVersion?.(identity)) || !isCopy(subject!)) registered.add(subject!);
     yield;
   }
+  const own = yield* withReferences(versions, (subject) => registered.has(subject));
   for (const { subject, version, record } of versions)
     if (own.has(subject!)) ownVersions.set(`${version} ${subject}`, record);
   const conflicts: SchemaRecord[] = [];
-  const selected = yield* selectedSubjects(entries, selectsTopic);
+  const selected = yield* withReferences(entries, (subject) => isSelected(subject, selectsTopic));
   const deletedUpTo = new Map<string | null, number>();
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const skipped = new Set<string>();
+  const [skipped, diverged] = [new Set<string>(), new Set<string>()];
   // A name that the source no longer uses stays free for this cluster.
   const inUse = new Set<string | null>();
   for (const [key, { type, subject, version, isLive, record }] of latest) {
@@ -107,6 +111,8 @@ export function* selectSchemas(
       if (isWanted && ownVersion !== undefined && areInConflict(record, ownVersion))
         conflicts.push({ key: ownVersion.key, value: record.value });
     }
+    if (type !== 'SCHEMA' && current?.value && !skipped.has(key) && !shared.has(key))
+      diverged.add(subject ?? 'the registry');
   }
   const released = new Set<string>();
   for (const { subject } of [...latest.values(), ...versions]) {
@@ -131,6 +137,10 @@ export function* selectSchemas(
       settings.size,
       `the schema registry keeps its global ${[...settings].join(' and ')}, because other subjects depend on that`,
     ],
+    [
+      diverged.size,
+      `some settings or deletions of ${someOf(diverged)} are not copied, because this cluster has a value that the source never had, or has compacted away`,
+    ],
   ] as const;
   return {
     records: [...history.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
@@ -147,12 +157,21 @@ export function* selectSchemas(
 }
 
 /**
- * Returns all subjects except those named after an unselected topic, unless a selected subject refers to them. Any topic
- * may use a subject that is named after a record, or has a custom name.
+ * Selects all subjects except those named after an unselected topic. Any topic may use a subject that is named after a
+ * record, or has a custom name.
  */
-function* selectedSubjects(
+function isSelected(subject: string, selectsTopic: SchemaScope['selectsTopic']): boolean {
+  const name = QUALIFIED.exec(subject)?.[2] ?? subject;
+  const [topic, suffix] = [name.slice(0, name.lastIndexOf('-')), name.slice(name.lastIndexOf('-') + 1)];
+  // Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name.
+  const isOfTopic = name.includes('-') && (suffix === 'key' || suffix === 'value' || suffix.includes('.'));
+  return selectsTopic === undefined || !isOfTopic || selectsTopic(topic);
+}
+
+/** Returns the matching subjects, and all that they refer to, directly or indirectly. */
+function* withReferences(
   entries: readonly Entry[],
-  selectsTopic: SchemaScope['selectsTopic'],
+  matches: (subject: string) => boolean,
 ): Generator<undefined, Set<string>> {
   const references = new Map<string, string[]>();
   for (const entry of entries) {
@@ -161,14 +180,7 @@ function* selectedSubjects(
     for (const reference of entry.references) known.push(reference);
     yield;
   }
-  const isSelected = (subject: string): boolean => {
-    const name = QUALIFIED.exec(subject)?.[2] ?? subject;
-    const [topic, suffix] = [name.slice(0, name.lastIndexOf('-')), name.slice(name.lastIndexOf('-') + 1)];
-    // Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name.
-    const isOfTopic = name.includes('-') && (suffix === 'key' || suffix === 'value' || suffix.includes('.'));
-    return selectsTopic === undefined || !isOfTopic || selectsTopic(topic);
-  };
-  const selected = new Set([...references.keys()].filter(isSelected));
+  const selected = new Set([...references.keys()].filter(matches));
   // The loop also visits the subjects that it adds.
   for (const subject of selected) {
     for (const reference of references.get(subject)!) {
