@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { deleteAcls } from '../../../src/admin/acls.ts';
+import { Archive } from '../../../src/admin/backup/archive.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
@@ -285,4 +286,20 @@ it('the account names a subject whose setting no longer follows a compacted sour
     runToEnd(selectSchemas([schema('a', 1), ...settings], [schema('a', 1), level('FULL')], scope)).notCopied;
   expect(notCopied(level('FULL'), level('NONE'))).toEqual([]);
   expect(notCopied(level('NONE'))).toEqual([expect.stringMatching(/settings or deletions of a are not copied/)]);
+});
+
+it('an archive cannot delete a subject that this cluster registers while the restore verifies it', async () => {
+  const { world, old, fresh } = await start();
+  const [copied, own] = [schema('orders-value', 1), schema('pay-value', 2)];
+  await register(world, old, [copied, deletion('pay-value'), GLOBAL_MODE]);
+  await world.backUp(old);
+  await world.finish(createSchemasTopic(fresh.cluster, '_schemas'));
+  const { readSegment } = Archive.prototype;
+  const spy = vi.spyOn(Archive.prototype, 'readSegment').mockImplementationOnce(async function (this: Archive, ...args) {
+    await appendAt(fresh.cluster, { topic: '_schemas', partition: 0 }, 0, [own]);
+    return readSegment.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.restore(fresh);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, copied]);
 });
