@@ -12,6 +12,7 @@ import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import {
   GROUP_METADATA_TOPIC,
@@ -152,7 +153,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   }
 
   const plan = await planRestore(cluster, source, targets, options, account);
-  const { cut, offsets, acls, quotas, schemas, schemasTopic } = plan;
+  const { cut, offsets, acls, quotas } = plan;
   const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
     from,
@@ -176,7 +177,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
   const archivedConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
   const groupConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
-  const schemaRecords = await addSchemas(cluster, schemas, schemasTopic, { validateOnly: options.dryRun === true });
+  const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account);
   if (options.dryRun !== true) {
     signal.throwIfAborted();
     if (!isPromoting) {
@@ -410,8 +411,8 @@ async function planRestore(
   // If the original schema registry still exists, it is newer than the backup, and schemas that were deleted since then
   // must stay deleted.
   const registry = options.schemasTopic === null ? undefined : source.topics.findLast(({ role }) => role === 'schemas');
-  const localSchemas = registry === undefined ? [] : await readSchemas(cluster, schemasTopic);
-  const skipsSchemas = registry === undefined || (topicIds.has(registry.topicId) && localSchemas.length > 0);
+  const skipsSchemas =
+    registry === undefined || (topicIds.has(registry.topicId) && (await readSchemas(cluster, schemasTopic)).length > 0);
   if (skipsSchemas && source.topics.some(({ role }) => role === 'schemas')) {
     const reason = registry === undefined ? 'of --no-schemas' : 'the original registry still exists';
     account.note(`schemas are not restored, because ${reason}`);
@@ -538,17 +539,8 @@ async function planRestore(
   const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
   if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   const [log] = schemaLog;
-  const archived =
+  const schemas =
     log === undefined ? [] : await schemaRecordsIn(log, options.signal, (batch) => scanOf(log).select(batch));
-  const selectsTopic = isWhole ? undefined : (topic: string) => names.has(topic);
-  const { records: schemas, notCopied } = runToEnd(
-    selectSchemas(archived, localSchemas, {
-      selectsTopic,
-      isCopy: () => false,
-      copiesMode: true,
-    }),
-  );
-  notCopied.forEach(account.note);
   return {
     isWhole,
     cut,
@@ -557,9 +549,34 @@ async function planRestore(
     acls: existingAcls === null ? [] : acls,
     quotas,
     schemas,
-    schemasTopic,
     delayed,
   };
+}
+
+/** Returns the number of records that the registry lacked. */
+async function restoreSchemas(
+  cluster: Cluster,
+  archived: readonly SchemaRecord[],
+  targets: readonly Target[],
+  { topics = [], schemasTopic, dryRun }: RestoreOptions,
+  { note }: Account,
+): Promise<number> {
+  if (archived.length === 0) return 0;
+  const names = new Set(targets.map(({ source }) => source.name));
+  // A retry must not take the subjects that the first attempt has written for this cluster's own.
+  const copied = new Set<string>();
+  const scope = {
+    selectsTopic: topics.length === 0 ? undefined : (topic: string) => names.has(topic),
+    isCopy: (subject: string) => copied.has(subject),
+    copiesMode: true,
+  };
+  const select = (local: readonly SchemaRecord[]) => {
+    const { records, subjects, notCopied } = runToEnd(selectSchemas(archived, local, scope));
+    for (const subject of subjects) copied.add(subject);
+    notCopied.forEach(note);
+    return records;
+  };
+  return addSchemas(cluster, select, schemasTopic ?? SCHEMAS_TOPIC, { validateOnly: dryRun === true });
 }
 
 /** A partition without uploaded segments leaves no trace in the bucket, but a transaction may have written to it. */

@@ -44,24 +44,22 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
 }
 
 /**
- * Applies the schema registry records from `source` that this cluster does not have yet, and returns how many were
+ * Applies the schema registry records from `select` that this cluster does not have yet, and returns how many were
  * applied. Registry settings that were changed in this cluster are kept. Rejects with INVALID_REQUEST if a schema ID or
  * a subject version refers to a different schema in this cluster.
- * @param source the records, or a function that selects them given this cluster's. It is called again if those change.
+ * @param select chooses the records, given this cluster's. It is called again if those change.
  */
 export function addSchemas(
   cluster: Cluster,
-  source: readonly SchemaRecord[] | ((local: readonly SchemaRecord[]) => Promise<readonly SchemaRecord[]>),
+  select: (local: readonly SchemaRecord[]) => readonly SchemaRecord[] | Promise<readonly SchemaRecord[]>,
   topic = SCHEMAS_TOPIC,
   { validateOnly = false } = {},
 ): Promise<number> {
-  if (typeof source !== 'function' && source.length === 0) return Promise.resolve(0);
   let added = 0;
   return cluster.retrying(async () => {
     const found = await readTopic(cluster, topic);
     const local = found?.records ?? [];
-    const selected = typeof source === 'function' ? await source(local) : source;
-    const changes = await runInSlices(cluster, missingRecords(selected, local));
+    const changes = await runInSlices(cluster, missingRecords(await select(local), local));
     if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
     let offset = found?.endOffset ?? 0;

@@ -59,7 +59,7 @@ test('after all disks are lost, a restore from S3 recovers records, groups, queu
   await old.run('config', 'set', 'group', 'emails', 'share.delivery.count.limit=3');
   await old.run('acl', 'add', '--topic', 'orders', '--principal', 'alice', '-o', 'read');
   await old.run('user', 'quota', '-u', 'alice', 'producer_byte_rate=1000');
-  await addSchemas(old.cluster, [SCHEMA]);
+  await addSchemas(old.cluster, () => [SCHEMA]);
   await old.broker.transaction(async (tx) => {
     await tx.send('orders', { value: 'open', partition: 1 });
     await old.runbook('Backup and restore', values);
@@ -439,12 +439,12 @@ async function shareClusterId(directory: string, cluster: Cluster): Promise<void
 test('a restore rejects a conflicting schema ID in a cluster that was rebuilt with the same ID', async () => {
   const directory = temporaryDirectory();
   const lost = await startNode({ topics: { orders: 1 } });
-  await addSchemas(lost.cluster, [SCHEMA]);
+  await addSchemas(lost.cluster, () => [SCHEMA]);
   await lost.json('backup', '--to', directory);
   const rebuilt = await startNode();
   await shareClusterId(directory, rebuilt.cluster);
   const other = (text: string) => text.replace('orders', 'users').replace('int', 'string');
-  await addSchemas(rebuilt.cluster, [{ key: other(SCHEMA.key), value: other(SCHEMA.value) }]);
+  await addSchemas(rebuilt.cluster, () => [{ key: other(SCHEMA.key), value: other(SCHEMA.value) }]);
   expect(await rebuilt.run('restore', '--from', directory)).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/schema ID 41 .*--no-schemas/),
@@ -536,7 +536,7 @@ test('a backup and a restore print what they have not copied, and a restore can 
 test('a backup reports schemas separately from its topics', async () => {
   const { cluster, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();
-  await addSchemas(cluster, [SCHEMA]);
+  await addSchemas(cluster, () => [SCHEMA]);
   expect((await run('backup', '--to', directory)).stdout).toContain(': 1 topic, 0 groups, 0 ACLs, schemas;');
   expect(await json('backup', 'list', directory)).toMatchObject([{ topics: 1 }]);
 });

@@ -219,7 +219,7 @@ it("a source cannot replace or delete a version of the destination's own subject
   const key = { keytype: 'SCHEMA', subject: 'pay-value', version: 1, magic: 1 };
   const value = { subject: 'pay-value', version: 1, id: 1, schema: '"int"' };
   const own = { key: JSON.stringify(key), value: JSON.stringify(value) };
-  await world.finish(addSchemas(fresh.cluster, [own]));
+  await world.finish(addSchemas(fresh.cluster, () => [own]));
   const copy = (source: SchemaRecord[]) => {
     const { records } = runToEnd(
       selectSchemas(source, [own], {
@@ -228,7 +228,7 @@ it("a source cannot replace or delete a version of the destination's own subject
         copiesMode: false,
       }),
     );
-    return world.finish(addSchemas(fresh.cluster, records));
+    return world.finish(addSchemas(fresh.cluster, () => records));
   };
   // Karapace writes an empty value as a tombstone.
   expect(await copy([own, { ...own, value: '' }])).toBe(0);
@@ -1025,7 +1025,7 @@ it('a stopped mirror does not create the rest of the segments that it was pacing
 it('a backup does not record a passing failure to read its schemas as an omission', async () => {
   const { world, old, fresh } = await start();
   await world.finish(ensureTopic(old.cluster, { name: 'a' }));
-  await world.finish(addSchemas(old.cluster, [{ key: '{"keytype":"CONFIG"}', value: '{}' }]));
+  await world.finish(addSchemas(old.cluster, () => [{ key: '{"keytype":"CONFIG"}', value: '{}' }]));
   const outage = new StoreError('unreachable', 'the store is down');
   const read = vi.spyOn(Archive.prototype, 'readSegment').mockRejectedValueOnce(outage);
   onTestFinished(() => read.mockRestore());

@@ -184,7 +184,7 @@ it("a mirror copies schemas with their IDs, and applies the source's ACL grants 
   };
   await world.finish(ensureTopic(source, { name: 'orders' }));
   await world.finish(addAcls(source, [onTopic, onCluster]));
-  await world.finish(addSchemas(source, [schema]));
+  await world.finish(addSchemas(source, () => [schema]));
   await world.finish(startMirror(destination, 'old', definition));
   await world.run(3000);
   expect(await world.finish(readAcls(destination))).toEqual([onTopic]);
