@@ -4,14 +4,17 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { records } from '../../../protocol/records/batch.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
+import { Archive } from '../../../src/admin/backup/archive.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
+import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
 import { Producer } from '../../../src/client/producer.ts';
+import { scheduledCount } from '../../../src/client/scheduling.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { type Site, Sites, signal } from './sites.ts';
 
@@ -225,4 +228,45 @@ it('a topic that is restored to a time after its deletion gets its offsets back'
   await world.backUp(old);
   await world.restore(old, { topics: ['orders'], atMs });
   expect(await offsetsIn(old)).toEqual([100]);
+});
+
+it.each(['before its deletion', 'after its deletion', 'before a gap', 'before a narrower backup'])(
+  'a topic that is restored to a time %s keeps the delayed messages of the backup that has its records',
+  async (when) => {
+    const { world, old, fresh, send } = await start();
+    await world.finish(ensureTopic(old.cluster, { name: 'other' }));
+    await send({ value: 'plain' });
+    await send({ value: 'soon', partition: 0, delayMs: 20_000 }, { value: 'late', partition: 0, delayMs: 3_600_000 });
+    await world.backUp(old);
+    await world.run(25_000);
+    await send({ value: 'added', partition: 0, delayMs: 3_600_000 });
+    if (when === 'after its deletion') await world.deleteTopic(old, 'orders');
+    await world.run(2000);
+    const atMs = world.time.now();
+    await world.run(500);
+    if (when === 'before its deletion') await world.deleteTopic(old, 'orders');
+    if (when === 'before a gap') await world.finish(deleteRecords(old.cluster, [{ topic: 'orders', partition: 0 }], 2));
+    await world.backUp(old, when === 'before a narrower backup' ? { full: true, topics: ['other'] } : {});
+    // The later backup has the added message, unless the deletion or the selection has removed it.
+    const hasAdded = when === 'before its deletion' || when === 'before a gap';
+    expect((await world.restore(fresh, { topics: ['orders'], atMs })).delayedMessages).toBe(hasAdded ? 3 : 2);
+    await world.run(5000);
+    expect(await world.finish(scheduledCount(fresh.cluster, ['orders']))).toBe(hasAdded ? 2 : 1);
+    const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+    expect(batches.flatMap((batch) => [...records(batch)]).map(({ value }) => `${value}`)).toEqual(['plain', 'soon']);
+  },
+);
+
+it('a restore to a time warns if only the earlier backup has the history of the groups', async () => {
+  const { world, old, fresh, advance } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await world.run(500);
+  const atMs = world.time.now();
+  await world.run(500);
+  const archive = new Archive(world.bucket);
+  const later = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  await world.finish(archive.writeBackup({ ...later, topics: later.topics.filter(({ role }) => role === 'data') }));
+  const { warnings } = await world.restore(fresh, { atMs });
+  expect(warnings).toContainEqual(expect.stringMatching(/^__consumer_offsets is not in backup/));
 });
