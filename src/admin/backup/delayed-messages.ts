@@ -2,7 +2,7 @@
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Account } from '../copy/account.ts';
-import { type CopyOfTarget, copyPending, findPending, type SchedulerLog } from '../copy/pending-messages.ts';
+import { type Copies, type CopyOfTarget, copyPending, findPending, type SchedulerLog } from '../copy/pending-messages.ts';
 import type { Cut } from './cut.ts';
 import { readBatches, type SourcePartition, type SourceTopic } from './restore-source.ts';
 
@@ -14,31 +14,38 @@ export interface DelayedMessages {
 
 /**
  * @param schedulerLog the partitions of __scheduled_messages
+ * @param earlierLog the same in the backup before the point in time. A partition that ends with that backup also gets
+ * the messages that were pending then, because it lacks the later deliveries (ADR 0130).
  * @param names the restored topics, with their new names
  */
 export async function findDelayedMessages(
   schedulerLog: readonly SourcePartition[],
+  earlierLog: readonly SourcePartition[],
   names: ReadonlyMap<SourceTopic, string>,
   { scans }: Cut,
   { atMs, signal }: { readonly atMs?: number | undefined; readonly signal: AbortSignal },
   account: Account,
 ): Promise<DelayedMessages> {
-  const copies = new Map<string, CopyOfTarget>();
+  const [all, endingEarly] = [new Map<string, CopyOfTarget>(), new Map<string, CopyOfTarget>()];
   for (const [{ topicId, partitions }, topic] of names) {
     for (const [partition, source] of partitions.entries()) {
       const copy: CopyOfTarget = { place: { topic, partition }, has: (each) => scans.get(source)!.hasBatch(each) };
-      copies.set(partitionKey({ topicId, partition }), copy);
+      all.set(partitionKey({ topicId, partition }), copy);
+      if (source.endsEarly) endingEarly.set(partitionKey({ topicId, partition }), copy);
     }
   }
-  const found: (readonly [SchedulerLog, Float64Array])[] = [];
-  for (const partition of schedulerLog) {
+  const found: { readonly log: SchedulerLog; readonly copies: Copies; readonly offsets: Float64Array }[] = [];
+  const counted = new Map<number, Float64Array>();
+  let count = 0;
+  for (const partition of [...earlierLog, ...schedulerLog]) {
+    const copies = earlierLog.includes(partition) ? endingEarly : all;
     const log: SchedulerLog = {
       async *read() {
         let offset = partition.earlierOffset;
         for await (const chunk of readBatches(partition, 0, () => {}, signal)) {
-          for (const { nextOffset, count } of chunk) {
-            if (atMs !== undefined && nextOffset - offset > count) account.omit(COMPACTED);
-            offset = Math.max(offset, nextOffset);
+          for (const batch of chunk) {
+            if (atMs !== undefined && batch.nextOffset - offset > batch.count) account.omit(COMPACTED);
+            offset = Math.max(offset, batch.nextOffset);
           }
           yield chunk;
         }
@@ -47,12 +54,17 @@ export async function findDelayedMessages(
         scans.get(partition)!.select(batch) !== undefined &&
         (batch.isTransactional || batch.baseOffset < partition.cutOffset),
     };
-    found.push([log, await findPending(log, copies)]);
+    const offsets = await findPending(log, copies);
+    found.push({ log, copies, offsets });
+    // A message that is pending in both logs is sent twice, but stored once.
+    const known = new Set(counted.get(partition.partition));
+    count += offsets.filter((offset) => !known.has(offset)).length;
+    counted.set(partition.partition, offsets);
   }
   return {
-    count: found.reduce((sum, [, offsets]) => sum + offsets.length, 0),
+    count,
     async copyTo(cluster) {
-      for (const [log, offsets] of found) await copyPending(cluster, log, copies, offsets);
+      for (const { log, copies, offsets } of found) await copyPending(cluster, log, copies, offsets);
     },
   };
 }

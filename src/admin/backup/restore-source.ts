@@ -4,6 +4,7 @@ import { type BatchView, batches, records } from '../../../protocol/records/batc
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count } from '../../common/collections/wording.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { deletedBefore } from '../copy/account.ts';
 import { SchemaCollector } from '../copy/schemas.ts';
 import {
@@ -38,6 +39,8 @@ export interface SourcePartition
   readonly earlierOffset: number;
   /** If set, the restore ends before this offset, regardless of its point in time. */
   readonly requestedEnd?: number | undefined;
+  /** Whether the records end with the backup before the point in time, because the next one does not continue them. */
+  readonly endsEarly?: boolean;
   /** The partition's segments, sorted by offset. Their offset ranges may overlap. */
   readonly segments: readonly SourceSegment[];
 }
@@ -69,6 +72,8 @@ export interface RestoreSource {
   readonly earlierOffsets: ClusterState['offsets'];
   /** Undefined if there is no backup after that time. */
   readonly laterOffsets?: ClusterState['offsets'] | undefined;
+  /** The scheduler's log as the backup before that time has it, for the partitions that end early. */
+  readonly earlierSchedulerLog?: readonly SourcePartition[];
   readonly warnings: readonly string[];
 }
 
@@ -148,10 +153,6 @@ export async function backupSource(
   } else if (isDuring && nextId === undefined) {
     warnings.push(`backup ${id} began before the requested time, and may lack the last records before it`);
   }
-  const { delayedMessages = 0 } = backup;
-  if (delayedMessages > 0) {
-    warnings.push(`backup ${id} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
-  }
   for (const each of new Set([earlier ?? backup, backup]))
     for (const sentence of each.omissions ?? []) warnings.push(`backup ${each.id}: ${sentence}`);
   const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
@@ -159,12 +160,23 @@ export async function backupSource(
       ? topic
       : { ...topic, partitions: topic.partitions.map((each) => ({ ...each, earlierOffset: 0 })) },
   );
+  const needsEarlier = topics.some(({ partitions }) => partitions.some(({ endsEarly }) => endsEarly));
+  for (const { id: of, delayedMessages = 0 } of needsEarlier ? [previous!, backup] : [backup]) {
+    if (delayedMessages > 0)
+      warnings.push(`backup ${of} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
+  }
+  const scheduler = needsEarlier ? previous!.topics.find(({ name }) => name === SCHEDULED_MESSAGES_TOPIC) : undefined;
+  const earlierSchedulerLog = (scheduler?.partitions ?? []).map(({ cutOffset }, partition) => ({
+    ...partitionOf(archive, scheduler!, partition),
+    earlierOffset: nextId === undefined ? cutOffset : 0,
+  }));
   return {
     backupId: id,
     topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),
     state: earlier ?? backup,
     earlierOffsets: earlier?.offsets ?? [],
     laterOffsets: earlier === backup ? undefined : backup.offsets,
+    earlierSchedulerLog,
     warnings,
   };
 }
@@ -226,13 +238,13 @@ function mergeTopics(
           ? lost
           : `${lost}, so the restore stops before offset ${old.endOffset}. To restore the records after the gap, add --backup ${backup.id}`,
       );
-      return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset };
+      return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset, endsEarly: true };
     });
     return { ...topic, configs: (isBetween && earlier?.configs) || topic.configs, partitions, damaged: [], warnings };
   });
   const deleted = [...(isBetween ? before.values() : [])].map((topic) => ({
     ...topic,
-    partitions: topic.partitions.map((_, partition) => partitionOf(archive, topic, partition)),
+    partitions: topic.partitions.map((_, partition) => ({ ...partitionOf(archive, topic, partition), endsEarly: true })),
     deletedAfterMs: backupTimeMs(previous!.id),
     damaged: [],
     warnings: [`${topic.name} is not in backup ${backup.id}, so it has only the records of backup ${previous!.id}`],

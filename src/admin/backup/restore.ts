@@ -425,7 +425,10 @@ async function planRestore(
   const groupLog = historyOf(GROUP_METADATA_TOPIC);
   const hasUnevenEnds = source.backupId === null && options.partialTransactions !== true;
   const dataLogs = targets.flatMap((target) => target.source.partitions);
-  const cut = await findCut([...dataLogs, ...groupLog, ...schemaLog, ...schedulerLog], {
+  const needsEarlierLog = options.history !== false && dataLogs.some(({ endsEarly }) => endsEarly);
+  const earlierLog = needsEarlierLog ? (source.earlierSchedulerLog ?? []) : [];
+  for (const { warnings } of skipsSchemas ? histories : [...histories, registry]) warnings.forEach(omit);
+  const cut = await findCut([...dataLogs, ...groupLog, ...schemaLog, ...schedulerLog, ...earlierLog], {
     ...options,
     transactionLog: historyOf(TRANSACTION_STATE_TOPIC),
     hasUnevenEnds,
@@ -479,7 +482,7 @@ async function planRestore(
     topic: names.get(each.topic)!,
   }));
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
-  const delayed = await findDelayedMessages(schedulerLog, newNames, cut, options, account);
+  const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account);
   const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
   const isLeftOut = (topic: string) => !present.has(topic) && source.topics.some(({ name }) => name === topic);
   incompleteQueues(offsets, source.state.groupConfigs, isLeftOut).forEach(omit);
