@@ -1,12 +1,15 @@
 /** What a restore does when compaction or a deletion has changed the history that it reads. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { records } from '../../../protocol/records/batch.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
-import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
+import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -16,7 +19,7 @@ import type { Message } from '../../../src/client/messages.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { scheduledCount } from '../../../src/client/scheduling.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
-import { type Site, Sites, signal } from './sites.ts';
+import { AUTHORIZER, type Site, Sites, signal } from './sites.ts';
 
 const COMPACTS_SOON = { 'log.roll.ms': '5000', 'log.cleaner.backoff.ms': '1000' };
 
@@ -269,4 +272,50 @@ it('a restore to a time warns if only the earlier backup has the history of the 
   await world.finish(archive.writeBackup({ ...later, topics: later.topics.filter(({ role }) => role === 'data') }));
   const { warnings } = await world.restore(fresh, { atMs });
   expect(warnings).toContainEqual(expect.stringMatching(/^__consumer_offsets is not in backup/));
+});
+
+it('a topic and a queue that are newer than the preceding backup get their ACLs and configs', async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(AUTHORIZER), await world.open(AUTHORIZER)];
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
+  const grant = (principal: string, resourceType: number, resourceName: string, patternType: number) =>
+    world.finish(addAcls(old.cluster, [{ ...rule, principal, resourceType, resourceName, patternType }]));
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  await grant('User:before', ResourceType.TOPIC, 'orders', PatternType.LITERAL);
+  await world.backUp(old);
+  await grant('User:worker', ResourceType.TOPIC, 'job', PatternType.PREFIXED);
+  await grant('User:worker', ResourceType.GROUP, 'jobs', PatternType.LITERAL);
+  await world.createQueue(old);
+  const atMs = world.time.now();
+  await world.run(500);
+  await grant('User:after', ResourceType.TOPIC, 'orders', PatternType.LITERAL);
+  await world.backUp(old);
+  const { warnings } = await world.restore(fresh, { atMs, allAcls: true });
+  const acls = (await world.finish(readAcls(fresh.cluster)))!;
+  expect(acls.map(({ principal, resourceName }) => `${principal} ${resourceName}`).sort()).toEqual([
+    'User:before orders',
+    'User:worker jobs',
+    'User:worker jobs',
+  ]);
+  expect(Object.values(await world.finish(configsOfGroup(fresh.cluster, 'jobs')))).toEqual(
+    expect.arrayContaining(['read_committed', 'dlq.jobs']),
+  );
+  expect(warnings).toContainEqual(expect.stringMatching(/^ACLs were changed between/));
+});
+
+it("a recreated topic does not get its predecessor's queue position", async () => {
+  const { world, old, fresh, send } = await start();
+  const position = { group: 'mail', topic: 'orders', partition: 0, metadata: '', isShareGroup: true };
+  await send({ value: 'a' }, { value: 'b' });
+  await world.finish(writeGroupOffsets(old.cluster, [{ ...position, offset: 2 }]));
+  await world.backUp(old);
+  await world.deleteTopic(old, 'orders');
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  await world.finish(new Producer(old.cluster).send('orders', Array(3).fill({ value: 'new' })));
+  await world.finish(writeGroupOffsets(old.cluster, [{ ...position, offset: 1 }]));
+  const atMs = world.time.now();
+  await world.run(500);
+  await world.backUp(old);
+  await world.restore(fresh, { atMs });
+  expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).toMatchObject([{ offset: 1 }]);
 });
