@@ -1,11 +1,13 @@
 /** Defines the data that a restore reads, and assembles it from the backups in an archive. */
 
+import { AclPermission } from '../../../protocol/acls.ts';
 import { type BatchView, batches, records } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { deletedBefore } from '../copy/account.ts';
+import { aclKey, isPattern } from '../copy/acls.ts';
 import { SchemaCollector } from '../copy/schemas.ts';
 import {
   type Archive,
@@ -20,6 +22,7 @@ import {
   damage,
   segmentKey,
 } from './archive.ts';
+import { confinedAcls, type Warn } from './cluster-state.ts';
 import type { Advance } from './transfer.ts';
 
 export interface SourceSegment {
@@ -63,15 +66,9 @@ export interface RestoreSource {
    * restored by default is listed last.
    */
   readonly topics: readonly SourceTopic[];
-  /**
-   * The cluster state from the last backup before the restore's point in time or, if there is none, from the first
-   * backup after it.
-   */
-  readonly state: ClusterState;
-  /** Two snapshots of the group offsets: one taken before the restore's point in time, and one taken after it. */
-  readonly earlierOffsets: ClusterState['offsets'];
-  /** Undefined if there is no backup after that time. */
-  readonly laterOffsets?: ClusterState['offsets'] | undefined;
+  /** The last backup before the restore's point in time, and the first one after it. `stateAt` combines them. */
+  readonly earlier?: Backup | undefined;
+  readonly later?: Backup | undefined;
   /** The scheduler's log as the backup before that time has it, for the partitions that end early. */
   readonly earlierSchedulerLog?: readonly SourcePartition[];
   readonly warnings: readonly string[];
@@ -173,11 +170,54 @@ export async function backupSource(
   return {
     backupId: id,
     topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),
-    state: earlier ?? backup,
-    earlierOffsets: earlier?.offsets ?? [],
-    laterOffsets: earlier === backup ? undefined : backup.offsets,
+    earlier,
+    later: earlier === backup ? undefined : backup,
     earlierSchedulerLog,
     warnings,
+  };
+}
+
+export interface RestoredState extends Omit<ClusterState, 'offsets'> {
+  /** Two snapshots of the group offsets: one taken before the restore's point in time, and one taken after it. */
+  readonly earlierOffsets: ClusterState['offsets'];
+  /** Undefined if there is no backup after that time. */
+  readonly laterOffsets?: ClusterState['offsets'] | undefined;
+}
+
+/**
+ * Decides which backup supplies each kind of state: the earlier one, except for the topics and groups that it lacks.
+ * State refers to topics by name, so it depends on which topic of a name is restored.
+ */
+export function stateAt({ earlier, later }: RestoreSource, restored: readonly SourceTopic[], warn: Warn): RestoredState {
+  if (earlier === undefined || later === undefined) {
+    const { groupConfigs = [], acls = [], quotas = [], users = [] }: Partial<ClusterState> = earlier ?? later ?? {};
+    return { groupConfigs, acls, quotas, users, earlierOffsets: earlier?.offsets ?? [], laterOffsets: later?.offsets };
+  }
+  const missingIn = ({ topics }: Backup): Set<string> => {
+    const topicIds = new Set(topics.map(({ topicId }) => topicId));
+    return new Set(restored.filter(({ topicId }) => !topicIds.has(topicId)).map(({ name }) => name));
+  };
+  const groupsOf = ({ offsets, groupConfigs }: Backup) => [...offsets, ...groupConfigs].map(({ group }) => group);
+  const [newTopics, deletedTopics, newGroups] = [missingIn(earlier), missingIn(later), new Set(groupsOf(later))];
+  for (const group of groupsOf(earlier)) newGroups.delete(group);
+
+  const [before, after] = [new Set(earlier.acls.map(aclKey)), new Set(later.acls.map(aclKey))];
+  const added = later.acls.filter((acl) => !before.has(aclKey(acl)));
+  const removed = earlier.acls.filter((acl) => !after.has(aclKey(acl)));
+  if (added.length + removed.length > 0)
+    warn('ACLs were changed between the backups before and after that time, so review the restored ones');
+  // A grant on a reused name must not pass to the new topic. A backup without any ACLs may have failed to read them.
+  const grants = removed.filter((acl) => !isPattern(acl) && acl.permissionType === AclPermission.ALLOW);
+  const revoked = new Set(confinedAcls(after.size === 0 ? [] : grants, newTopics, newGroups).map(aclKey));
+  const kept = earlier.acls.filter((acl) => !revoked.has(aclKey(acl)));
+  const acls = [...kept, ...confinedAcls(added, newTopics, newGroups)];
+  return {
+    acls: [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()],
+    groupConfigs: [...earlier.groupConfigs, ...later.groupConfigs.filter(({ group }) => newGroups.has(group))],
+    quotas: earlier.quotas,
+    users: [...new Set([...earlier.users, ...later.users])],
+    earlierOffsets: earlier.offsets.filter(({ topic }) => !newTopics.has(topic)),
+    laterOffsets: later.offsets.filter(({ topic }) => !deletedTopics.has(topic)),
   };
 }
 

@@ -62,11 +62,13 @@ import { isArchive } from './maintenance.ts';
 import type { PartitionScan } from './partition-scan.ts';
 import {
   backupSource,
+  type RestoredState,
   type RestoreSource,
   readBatches,
   type SourcePartition,
   type SourceTopic,
   schemaRecordsIn,
+  stateAt,
 } from './restore-source.ts';
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
@@ -175,7 +177,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     }
   };
   if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
-  const archivedConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
+  const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
   const groupConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
   const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account);
   if (options.dryRun !== true) {
@@ -477,7 +479,10 @@ async function planRestore(
     ms === undefined ? [] : [[name, ms] as const],
   );
   const history = await offsetHistory(groupLog.map(scanOf), options, new Map(deletions));
-  const offsets = offsetsAtCut(source, history, (each) => ends.has(partitionName(each)), warn).map((each) => ({
+  const restored = targets.map((target) => target.source);
+  const state = stateAt(source, restored, warn);
+  const isRestored = (each: GroupOffset) => ends.has(partitionName(each));
+  const offsets = offsetsAtCut(state, restored, history, isRestored, warn).map((each) => ({
     ...clampedTo(ends.get(partitionName(each))!, each),
     topic: names.get(each.topic)!,
   }));
@@ -485,12 +490,12 @@ async function planRestore(
   const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account);
   const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
   const isLeftOut = (topic: string) => !present.has(topic) && source.topics.some(({ name }) => name === topic);
-  incompleteQueues(offsets, source.state.groupConfigs, isLeftOut).forEach(omit);
+  incompleteQueues(offsets, state.groupConfigs, isLeftOut).forEach(omit);
 
   const existingAcls = await readAcls(cluster);
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
   const archivedAcls = aclsToRestore(
-    source.state.acls,
+    state.acls,
     existingAcls ?? [],
     names,
     surviving,
@@ -511,7 +516,7 @@ async function planRestore(
     omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
   // A queue's topics are protected without ACLs of their own, but only under their name and with their group.
-  const ofQueues = new Set(source.state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
+  const ofQueues = new Set(state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
   const rules = [...(existingAcls ?? []), ...acls].filter(({ resourceType }) => resourceType === ResourceType.TOPIC);
   for (const [from, to] of existingAcls === null ? [] : names) {
     const isOfQueue = ofQueues.has(from) || from.startsWith(RETRY_TOPIC_PREFIX);
@@ -533,13 +538,13 @@ async function planRestore(
     );
   }
   // A quota can lock out any user, or exempt one from the default quota.
-  const quotas = isWhole && options.allAcls === true ? source.state.quotas : [];
-  if (isWhole && quotas.length < source.state.quotas.length) {
+  const quotas = isWhole && options.allAcls === true ? state.quotas : [];
+  if (isWhole && quotas.length < state.quotas.length) {
     omit(
       'quotas apply to the whole cluster, so they are restored only with --all-acls. Review them with --dry-run --all-acls',
     );
   }
-  const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
+  const users = isWhole ? await missingUsers(cluster, state.users, warn) : [];
   if (users.length > 0) omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   const [log] = schemaLog;
   const schemas =
@@ -549,6 +554,7 @@ async function planRestore(
     cut,
     endOf,
     offsets,
+    groupConfigs: state.groupConfigs,
     acls: existingAcls === null ? [] : acls,
     quotas,
     schemas,
@@ -606,7 +612,8 @@ function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly Partitio
  * group coordinator's log, the backup before the restore point, and the backup after it.
  */
 function offsetsAtCut(
-  { earlierOffsets, laterOffsets, topics }: RestoreSource,
+  { earlierOffsets, laterOffsets }: RestoredState,
+  topics: readonly SourceTopic[],
   history: OffsetHistory,
   isRestored: (offset: GroupOffset) => boolean,
   warn: Warn,

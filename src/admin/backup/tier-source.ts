@@ -74,8 +74,6 @@ export async function tierSource(
     topics: [...byTopic.values()]
       .sort((a, b) => uploadedMs(a) - uploadedMs(b))
       .map((each) => topicOf(store, each, partitionCounts)),
-    state: { offsets: [], groupConfigs: [], acls: [], quotas: [], users: [] },
-    earlierOffsets: [],
     warnings: [
       'a tiered storage bucket has only uploaded segments: the newest records, group offsets, ACLs and schemas are not in it',
       'topic configs are unknown, so retention is off; without --partitions, a topic is restored only up to its highest-numbered partition that has a segment',
