@@ -303,3 +303,26 @@ it('an archive cannot delete a subject that this cluster registers while the res
   await world.restore(fresh);
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, copied]);
 });
+
+it('a sync writes the ledger once for all groups that get configs, and once for all that have vanished', async () => {
+  const { world, old, fresh } = await start();
+  const names = ['a', 'b', 'c'];
+  for (const name of names) {
+    const position = { ...ORDERS, group: `queue-${name}`, offset: 0, metadata: '', isShareGroup: true };
+    await world.finish(writeGroupOffsets(old.cluster, [position]));
+    await world.finish(prepareQueue(old.cluster, position.group, { attempts: 3 }, () => {}));
+    await world.finish(commitOffsets(old.cluster, name, [{ ...ORDERS, offset: 0 }]));
+  }
+  const [add, remove] = [vi.spyOn(Ledger.prototype, 'add'), vi.spyOn(Ledger.prototype, 'remove')];
+  onTestFinished(() => add.mockRestore());
+  onTestFinished(() => remove.mockRestore());
+  await world.mirror(old, fresh);
+  await world.run(12_000);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  for (const name of names) await world.finish(deleteGroup(old.cluster, name));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const sizes = (calls: readonly (readonly [readonly string[]])[], kind: string) =>
+    calls.map(([items]) => items.filter((item) => item.startsWith(`["${kind}"`)).length).filter((size) => size > 0);
+  expect([sizes(add.mock.calls, 'config'), sizes(remove.mock.calls, 'offsets')]).toEqual([[3], [3]]);
+});
