@@ -137,20 +137,25 @@ async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], 
     if (topics.has(each.topic) && !isListed && ledger.has(item)) unlisted.push([item, each]);
   });
   const used = await groupsUsedIn(destination, new Set(unlisted.map(([, { group }]) => group)));
-  for (const [item, copies] of groupByTopic(unlisted)) {
-    const { group: groupId, topic, isShareGroup } = copies[0]!;
-    if (used.has(groupId) || (await mayHaveOffsets(source, copies))) continue;
-    const check = (response: { errorCode: number }): void => throwIfFailed(response, `group ${groupId}`);
-    const partitions = copies.map(({ partition: partitionIndex }) => ({ partitionIndex }));
-    await (isShareGroup
-      ? destination.toCoordinator(
-          groupId,
-          DELETE_SHARE_GROUP_OFFSETS,
-          { groupId, topics: [{ topicName: topic }] },
-          check,
-        )
-      : destination.toCoordinator(groupId, OFFSET_DELETE, { groupId, topics: [{ name: topic, partitions }] }, check));
-    if (!present.has(item)) await ledger.remove([item]);
+  const deleted: string[] = [];
+  try {
+    for (const [item, copies] of groupByTopic(unlisted)) {
+      const { group: groupId, topic, isShareGroup } = copies[0]!;
+      if (used.has(groupId) || (await mayHaveOffsets(source, copies))) continue;
+      const check = (response: { errorCode: number }): void => throwIfFailed(response, `group ${groupId}`);
+      const partitions = copies.map(({ partition: partitionIndex }) => ({ partitionIndex }));
+      await (isShareGroup
+        ? destination.toCoordinator(
+            groupId,
+            DELETE_SHARE_GROUP_OFFSETS,
+            { groupId, topics: [{ topicName: topic }] },
+            check,
+          )
+        : destination.toCoordinator(groupId, OFFSET_DELETE, { groupId, topics: [{ name: topic, partitions }] }, check));
+      if (!present.has(item)) deleted.push(item);
+    }
+  } finally {
+    await ledger.remove(deleted);
   }
 }
 
@@ -179,16 +184,23 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
   const hidden: string[] = [];
   // Classic groups have no configs, and clusters that have only classic groups reject the request.
   const listed = groups.size === 0 ? [] : (await listGroups(source)).filter(({ type }) => type !== 'classic');
-  const running = listed.length === 0 ? new Set() : await runningGroups(destination);
-  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
-    try {
-      const configs = await configsOfGroup(source, group);
-      found.push({ group, configs });
+  const attempt = (group: string, step: () => Promise<unknown>) =>
+    step().catch((failure: unknown) => {
+      if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) hidden.push(group);
+      else if (!isError(failure, 'INVALID_CONFIG', 'INVALID_REQUEST')) throw failure;
+      else notes.push(`the configs of group ${group} are not copied: ${failure.message}`);
+    });
+  // Finish reading the source first, so that it cannot stall until what was read from this cluster is outdated.
+  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id))))
+    await attempt(group, async () => found.push({ group, configs: await configsOfGroup(source, group) }));
+  const running = found.length === 0 ? new Set() : await runningGroups(destination);
+  const changed = new Map<string, { name: string; value: string | null; configOperation: number }[]>();
+  for (const { group, configs } of found) {
+    await attempt(group, async () => {
       const local = await configsOfGroup(destination, group);
-      const item = (name: string): string => configItem(group, name);
       const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);
       const mayAdd = (name: string) => local[name] === undefined && !running.has(group);
-      const mayChange = (name: string) => !shared.has(group) && (mayAdd(name) || ledger.has(item(name)));
+      const mayChange = (name: string) => !shared.has(group) && (mayAdd(name) || ledger.has(configItem(group, name)));
       const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
       if (kept.length > 0)
         notes.push(
@@ -199,15 +211,23 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
         value: configs[name] ?? null,
         configOperation: configs[name] === undefined ? AlterConfigOp.DELETE : AlterConfigOp.SET,
       }));
-      if (changes.length === 0) continue;
-      await ledger.add(changes.map(({ name }) => item(name)));
-      await alterConfigs(destination, { type: ConfigResourceType.GROUP, name: group }, changes);
-      await ledger.remove(changes.filter(({ value }) => value === null).map(({ name }) => item(name)));
-    } catch (failure) {
-      if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) hidden.push(group);
-      else if (!isError(failure, 'INVALID_CONFIG', 'INVALID_REQUEST')) throw failure;
-      else notes.push(`the configs of group ${group} are not copied: ${failure.message}`);
+      if (changes.length > 0) changed.set(group, changes);
+    });
+  }
+  const items = await mapInSlices(source, [...changed], ([group, changes]) =>
+    changes.map(({ name }) => configItem(group, name)),
+  );
+  await ledger.add(items.flat());
+  const deleted: string[] = [];
+  try {
+    for (const [group, changes] of changed) {
+      await attempt(group, async () => {
+        await alterConfigs(destination, { type: ConfigResourceType.GROUP, name: group }, changes);
+        for (const { name, value } of changes) if (value === null) deleted.push(configItem(group, name));
+      });
     }
+  } finally {
+    await ledger.remove(deleted);
   }
   if (hidden.length > 0) {
     notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
