@@ -15,7 +15,7 @@ import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-h
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
-import { verify } from '../../../src/admin/backup/maintenance.ts';
+import { prune, verify } from '../../../src/admin/backup/maintenance.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
@@ -1032,4 +1032,32 @@ it('a backup does not record a passing failure to read its schemas as an omissio
   await world.backUp(old);
   expect(read).toHaveBeenCalled();
   expect((await world.restore(fresh)).warnings).toEqual([]);
+});
+
+it('a source cannot make a broker read its last batch again for each response', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: 'a', partition: 0 };
+  await world.finish(new Producer(old.cluster).send('a', [{ value: 'first' }]));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const [batch] = await world.finish(fetchBatches(old.cluster, place, 0));
+  const read = vi.spyOn(world.nodes[1]!.broker.replicas.get(place).log, 'read');
+  const { take } = PartitionCopy.prototype;
+  const hostile = vi.spyOn(PartitionCopy.prototype, 'take').mockImplementation(function (this: PartitionCopy, offset) {
+    return take.call(this, offset, { records: Buffer.from(batch!.bytes()), highWatermark: 1, logStartOffset: 0 });
+  });
+  onTestFinished(() => hostile.mockRestore());
+  await world.until('the batch is repeated', () => hostile.mock.calls.length > 5, 10_000);
+  expect(read).toHaveBeenCalledTimes(1);
+});
+
+it('pruning repeats what the remaining backups lack', async () => {
+  const { world, old } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.backUp(old);
+  const archive = new Archive(world.bucket);
+  const last = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  await world.finish(archive.writeBackup({ ...last, omissions: ['ACLs are not backed up'] }));
+  const { warnings } = await world.finish(prune(world.bucket, { signal, keep: 1, dryRun: true }));
+  expect(warnings).toEqual([`backup ${last.id}: ACLs are not backed up`]);
 });
