@@ -64,6 +64,8 @@ export class PartitionCopy {
   #sourceEndOffset: number | undefined;
   /** Whether the source's current leader is known to have the last batch that was copied. */
   #isVerified = false;
+  /** The last batch of the local log, which is read only once: it may be large, and the source decides when to compare. */
+  #last: { readonly endOffset: number; readonly header: ReturnType<typeof headerOf> | undefined } | undefined;
   #doubtSinceMs: number | undefined;
   #missingSinceMs: number | undefined;
 
@@ -262,9 +264,13 @@ export class PartitionCopy {
     if (theirs.nextOffset !== endOffset) return false;
     const { log } = this.partition;
     if (log.logStartOffset === endOffset || theirs.magic < 2) return true;
-    const { records } = await log.read(endOffset - 1, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
-    const [ours] = allBatches(Buffer.concat(records));
-    for (const buffer of records) this.#buffers.release(buffer);
+    if (this.#last?.endOffset !== endOffset) {
+      const { records } = await log.read(endOffset - 1, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+      const [batch] = allBatches(Buffer.concat(records));
+      for (const buffer of records) this.#buffers.release(buffer);
+      this.#last = { endOffset, header: batch && headerOf(batch) };
+    }
+    const ours = this.#last?.header;
     if (ours === undefined) return true;
     adoptBatch(theirs, ours.partitionLeaderEpoch, new Set([ours.producerId]));
     const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
@@ -277,6 +283,13 @@ export class PartitionCopy {
     const { name, log } = this.partition;
     return `the source has truncated ${name}: ${how}, but offsets up to ${log.logEndOffset - 1} were mirrored`;
   }
+}
+
+/** The fields that identify a batch, without its buffer. */
+function headerOf(batch: BatchView) {
+  const { baseOffset, partitionLeaderEpoch, producerId, producerEpoch, baseSequence } = batch;
+  const { count, deleteHorizonMs, checksum } = batch;
+  return { baseOffset, partitionLeaderEpoch, producerId, producerEpoch, baseSequence, count, deleteHorizonMs, checksum };
 }
 
 /** Returns as many of the batches as can be checked and appended without holding up the event loop. */
