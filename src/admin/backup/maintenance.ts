@@ -211,7 +211,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   for (const [key, partial] of await archive.listSegments('unfinished')) {
     if (!segments.has(key) && partial.createdMs < latestMs - ABANDONED_MS) unneeded.set(key, partial);
   }
-  const warnings = await lastCopies(archive, deleted, topicIds);
+  // What the kept backups lack may be in the deleted ones.
+  const warnings = deleted.length === 0 ? [] : [...(await lastCopies(archive, deleted, topicIds)), ...result.warnings];
   if (options.dryRun !== true) {
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is
     // interrupted or a backup runs concurrently.
