@@ -27,8 +27,12 @@ test('addSchemas() writes only what has changed, and rejects an ID or version th
   expect(await addSchemas(cluster, () => source)).toBe(0);
   const later = [...source, schema('a', 7, 'int', true), { key: source[1]!.key, value: null }];
   expect(await addSchemas(cluster, () => later)).toBe(2);
-  await expect(addSchemas(cluster, () => [schema('c', 7, 'string')])).rejects.toThrow('schema ID 7 stands for a different');
-  await expect(addSchemas(cluster, () => [schema('a', 8, 'string')])).rejects.toThrow('version 1 of subject a stands for');
+  await expect(addSchemas(cluster, () => [schema('c', 7, 'string')])).rejects.toThrow(
+    'schema ID 7 stands for a different',
+  );
+  await expect(addSchemas(cluster, () => [schema('a', 8, 'string')])).rejects.toThrow(
+    'version 1 of subject a stands for',
+  );
   expect(await addSchemas(cluster, () => [schema(':.other:c', 7, 'string')])).toBe(1);
   expect(await readSchemas(cluster)).toEqual([...later, schema(':.other:c', 7, 'string')]);
 });

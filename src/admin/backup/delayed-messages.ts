@@ -2,7 +2,13 @@
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Account } from '../copy/account.ts';
-import { type Copies, type CopyOfTarget, copyPending, findPending, type SchedulerLog } from '../copy/pending-messages.ts';
+import {
+  type Copies,
+  type CopyOfTarget,
+  copyPending,
+  findPending,
+  type SchedulerLog,
+} from '../copy/pending-messages.ts';
 import type { Cut } from './cut.ts';
 import { readBatches, type SourcePartition, type SourceTopic } from './restore-source.ts';
 

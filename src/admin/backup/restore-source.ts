@@ -188,7 +188,11 @@ export interface RestoredState extends Omit<ClusterState, 'offsets'> {
  * Decides which backup supplies each kind of state: the earlier one, except for the topics and groups that it lacks.
  * State refers to topics by name, so it depends on which topic of a name is restored.
  */
-export function stateAt({ earlier, later }: RestoreSource, restored: readonly SourceTopic[], warn: Warn): RestoredState {
+export function stateAt(
+  { earlier, later }: RestoreSource,
+  restored: readonly SourceTopic[],
+  warn: Warn,
+): RestoredState {
   if (earlier === undefined || later === undefined) {
     const { groupConfigs = [], acls = [], quotas = [], users = [] }: Partial<ClusterState> = earlier ?? later ?? {};
     return { groupConfigs, acls, quotas, users, earlierOffsets: earlier?.offsets ?? [], laterOffsets: later?.offsets };
@@ -284,7 +288,10 @@ function mergeTopics(
   });
   const deleted = [...(isBetween ? before.values() : [])].map((topic) => ({
     ...topic,
-    partitions: topic.partitions.map((_, partition) => ({ ...partitionOf(archive, topic, partition), endsEarly: true })),
+    partitions: topic.partitions.map((_, partition) => ({
+      ...partitionOf(archive, topic, partition),
+      endsEarly: true,
+    })),
     deletedAfterMs: backupTimeMs(previous!.id),
     damaged: [],
     warnings: [`${topic.name} is not in backup ${backup.id}, so it has only the records of backup ${previous!.id}`],

@@ -289,7 +289,16 @@ export class PartitionCopy {
 function headerOf(batch: BatchView) {
   const { baseOffset, partitionLeaderEpoch, producerId, producerEpoch, baseSequence } = batch;
   const { count, deleteHorizonMs, checksum } = batch;
-  return { baseOffset, partitionLeaderEpoch, producerId, producerEpoch, baseSequence, count, deleteHorizonMs, checksum };
+  return {
+    baseOffset,
+    partitionLeaderEpoch,
+    producerId,
+    producerEpoch,
+    baseSequence,
+    count,
+    deleteHorizonMs,
+    checksum,
+  };
 }
 
 /** Returns as many of the batches as can be checked and appended without holding up the event loop. */

@@ -295,7 +295,8 @@ it('an archive cannot delete a subject that this cluster registers while the res
   await world.backUp(old);
   await world.finish(createSchemasTopic(fresh.cluster, '_schemas'));
   const { readSegment } = Archive.prototype;
-  const spy = vi.spyOn(Archive.prototype, 'readSegment').mockImplementationOnce(async function (this: Archive, ...args) {
+  const spy = vi.spyOn(Archive.prototype, 'readSegment');
+  spy.mockImplementationOnce(async function (this: Archive, ...args) {
     await appendAt(fresh.cluster, { topic: '_schemas', partition: 0 }, 0, [own]);
     return readSegment.apply(this, args);
   });
