@@ -256,6 +256,22 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
   ['src/client/cluster.ts', ['Cluster'], ['client', 'cli', 'embedded/cluster', 'broker/peers/admin-client.ts']],
 ];
 
+/**
+ * Finds two forms of quadratic backtracking: a regular expression that starts with an unanchored repetition and can fail
+ * after it, and two repetitions of one character class with only an optional character between them.
+ */
+const CHARACTER = String.raw`(?:\\.|\[(?:\\.|[^\]\\\n])+\]|[\w.])`;
+const BACKTRACKING = new RegExp(
+  String.raw`(?:\(|= )/\(*${CHARACTER}[*+]\)*[^/|)]|(${CHARACTER})[*+]${CHARACTER}\?\1[*+]`,
+);
+const mayBacktrack = [
+  // The operator's own arguments, variables and files.
+  ...['cli', 'common/config/properties.ts', 'broker/config/sources', 'broker/config/warnings.ts'],
+  'broker/metadata/directories',
+  // Runs in a sandbox with a time limit.
+  'services/schema-registry/formats',
+];
+
 type Graph = ReadonlyMap<string, readonly string[]>;
 
 describe('layering', () => {
@@ -323,6 +339,12 @@ describe('layering', () => {
       'JSON.parse',
     ];
     expect(restrictedExportUses(path, planted)).toEqual(names.map((name) => `${path} uses ${name}`));
+  });
+
+  test('regular expressions for untrusted text avoid the common forms of quadratic backtracking', () => {
+    for (const planted of [/\s*,\s*/, /^\d+\.?\d*$/]) expect(`text.split(${planted})`).toMatch(BACKTRACKING);
+    const checked = [...graph.keys()].filter((path) => !isIn(path, mayBacktrack));
+    expect(checked.filter((path) => BACKTRACKING.test(readFileSync(join(root, path), 'utf8')))).toEqual([]);
   });
 
   test('no object literal is spread into another, since that hides misspelled options from TypeScript', () => {

@@ -79,6 +79,15 @@ describe('parseValue', () => {
     });
   });
 
+  test.each([
+    ['cleanup.policy', 'a', ' ', 'b'],
+    ['min.cleanable.dirty.ratio', '', '1', 'x'],
+    ['retention.ms', 'x', ' for configuration ', '\n:x'],
+  ] as const)('refuses a long value of %s without quadratic backtracking', (name, start, repeated, end) => {
+    const text = start + repeated.repeat(1_000_000) + end;
+    expect(() => parseValue(name, topicKeys[name], text)).toThrow(InvalidValueError);
+  });
+
   test('throws errors that include the key, the given value and the valid values, but never a password', () => {
     expect(() => parseValue('num.partitions', brokerKeys['num.partitions'], '0')).toThrow(
       'num.partitions=0 is not allowed: Value must be at least 1. Valid values: a 32-bit integer, at least 1.',
