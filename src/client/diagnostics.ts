@@ -49,7 +49,7 @@ export interface ClusterTracePage {
  */
 export async function readTrace(cluster: Cluster, filter: TraceFilter, cursor = ''): Promise<ClusterTracePage> {
   const positions = new Map<number, number>();
-  for (const [, id, sequence] of cursor.matchAll(/(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
+  for (const [, id, sequence] of cursor.matchAll(/\b(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
   const pages = await askAll<TracePage>(cluster, (id) => ({ ...filter, report: 'trace', after: positions.get(id) }));
   for (const { id, report } of pages) positions.set(id, report.next);
   return {

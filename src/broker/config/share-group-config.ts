@@ -77,7 +77,7 @@ export function redeliveryDelayMs({ backoff }: ShareGroupSettings, deliveryCount
 /** Converts a valid `by_duration:PnDTnHnMn.nS` to milliseconds. The format has no months, so `M` means minutes. */
 function durationMs(reset: string): number {
   let ms = 0;
-  for (const [, amount, unit] of reset.toUpperCase().matchAll(/(\d+\.?\d*)([DHMS])/g)) {
+  for (const [, amount, unit] of reset.toUpperCase().matchAll(/(?<!\d)([\d.]+)([DHMS])/g)) {
     ms += Number(amount) * UNIT_MS[unit!]!;
   }
   return Math.round(ms);

@@ -25,7 +25,7 @@ export class InvalidValueError extends ConfigError {
   readonly kafkaMessage: string;
 
   constructor(key: string, value: string, kafkaMessage: string, allowed: string) {
-    const reason = kafkaMessage.replace(/^Invalid value .* for configuration [^:]*: /, '').replace(/\.$/, '');
+    const reason = kafkaMessage.replace(/^Invalid value .* for configuration [^:\s]*: /, '').replace(/\.$/, '');
     super(`${key}=${value} is not allowed: ${reason}. Valid values: ${allowed}.`);
     this.key = key;
     this.value = value;

@@ -23,7 +23,7 @@ export type ValueOf<T extends ConfigType> = T extends 'BOOLEAN'
       : string;
 
 const INTEGER_BITS: Readonly<Partial<Record<ConfigType, bigint>>> = { SHORT: 15n, INT: 31n, LONG: 63n };
-const JAVA_DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[dDfF]?)$/;
+const JAVA_DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?[dDfF]?)$/;
 
 /**
  * Parses a config value. Throws `InvalidValueError` if `text` does not match the key's type or is outside its limits.
@@ -53,7 +53,7 @@ export function parseValue(name: string, key: ConfigKey, text: string): ParsedVa
 /** Splits a comma-separated list and trims the entries. An empty string yields no entries. */
 export function splitList(text: string): string[] {
   const trimmed = text.trim();
-  return trimmed === '' ? [] : trimmed.split(/\s*,\s*/);
+  return trimmed === '' ? [] : trimmed.split(',').map((entry) => entry.trim());
 }
 
 function parseBoolean(name: string, key: ConfigKey, given: string, lower: string): ParsedValue {
