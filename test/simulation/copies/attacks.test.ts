@@ -42,6 +42,7 @@ import { Producer } from '../../../src/client/producer.ts';
 import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { MAX_HASHED_LENGTH } from '../../../src/common/collections/safe-keys.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { InlineExecutor, runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
@@ -1060,4 +1061,35 @@ it('pruning repeats what the remaining backups lack', async () => {
   await world.finish(archive.writeBackup({ ...last, omissions: ['ACLs are not backed up'] }));
   const { warnings } = await world.finish(prune(world.bucket, { signal, keep: 1, dryRun: true }));
   expect(warnings).toEqual([`backup ${last.id}: ACLs are not backed up`]);
+});
+
+it("a source's groups, ACLs and notes do not become keys that V8 hashes by their length", async () => {
+  const { world, old, fresh } = await start(AUTHORIZER);
+  // JSON takes six characters for each of these.
+  const name = '\x01'.repeat(3000);
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
+  const resource = { resourceType: ResourceType.TOPIC, resourceName: 'a', patternType: PatternType.LITERAL };
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.finish(commitOffsets(old.cluster, name, [{ topic: 'a', partition: 0, offset: 0 }]));
+  await world.finish(addAcls(old.cluster, [{ ...rule, ...resource, principal: `User:${name}` }]));
+  const { run } = MetadataSync.prototype;
+  const sync = vi.spyOn(MetadataSync.prototype, 'run').mockImplementation(async function (this: MetadataSync) {
+    return { ...(await run.call(this)), notes: ['x'.repeat(20_000)] };
+  });
+  const { add } = Set.prototype;
+  const long: string[] = [];
+  // A spy would record every call in the process.
+  Set.prototype.add = function (this: Set<unknown>, value: unknown) {
+    if (typeof value === 'string' && value.length > MAX_HASHED_LENGTH) long.push(value.slice(0, 30));
+    return add.call(this, value);
+  };
+  onTestFinished(() => {
+    Set.prototype.add = add;
+    sync.mockRestore();
+  });
+  await world.mirror(old, fresh);
+  await world.run(18_000);
+  expect(long).toEqual([]);
+  expect(await world.finish(readAcls(fresh.cluster))).toHaveLength(1);
+  expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['a'])))).toMatchObject([{ group: name }]);
 });
