@@ -2,6 +2,7 @@
 import { type Acl, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
 import { createAcls, describeAcls } from '../acls.ts';
 
 const ACLS_PER_REQUEST = 1000;
@@ -50,7 +51,7 @@ export function aclKey({
   operation,
   permissionType,
 }: Acl): string {
-  return JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permissionType]);
+  return textKey(JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permissionType]));
 }
 
 export function isPattern({ patternType, resourceName }: Acl): boolean {

@@ -13,6 +13,7 @@ import { findGroup, listGroups } from '../../client/groups/groups.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
 import {
@@ -254,7 +255,7 @@ function offsetKey(offset: GroupOffset): string {
 }
 
 function ledgerItem({ group, topic }: GroupOffset): string {
-  return JSON.stringify(['offsets', group, topic]);
+  return textKey(JSON.stringify(['offsets', group, topic]));
 }
 
 function configItem(group: string, name: string): string {

@@ -296,10 +296,13 @@ export class MirrorCoordinator {
 
   #setResult(result: Pick<SyncResult, 'problems' | 'notes'>): void {
     if (this.#destination.isClosed) return;
-    const known = new Set([...(this.#result?.problems ?? []), ...(this.#result?.notes ?? [])]);
-    const added = [...result.problems, ...result.notes].filter((line) => !known.has(line));
+    // Shorten the lines first, because long keys collide (ADR 0075).
+    const linesOf = ({ problems, notes }: typeof result) =>
+      [...problems, ...notes].map((line) => line.slice(0, MAX_LOGGED_CHARS));
+    const known = new Set(this.#result === undefined ? [] : linesOf(this.#result));
+    const added = linesOf(result).filter((line) => !known.has(line));
     for (const line of added.slice(0, MAX_LOGGED))
-      this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line.slice(0, MAX_LOGGED_CHARS)}`);
+      this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line}`);
     this.#result = result;
     if (result.problems.length === 0) this.#syncedAtMs = this.#ports.clock.monotonic();
   }
