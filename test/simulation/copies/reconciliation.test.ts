@@ -5,6 +5,7 @@ import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from
 import { deleteAcls } from '../../../src/admin/acls.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import * as groupConfigs from '../../../src/admin/copy/group-configs.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
@@ -244,9 +245,10 @@ it('a source cannot delete a subject that this cluster registers during a sync',
   let isRegistered = false;
   // Subjects are added to the ledger after they are selected, and before their records are appended.
   const spy = vi.spyOn(Ledger.prototype, 'add').mockImplementation(async function (this: Ledger, items) {
-    if (!isRegistered && items.includes('["subject","orders-value"]'))
+    const all = [...items];
+    if (!isRegistered && all.includes('["subject","orders-value"]'))
       isRegistered = await appendAt(fresh.cluster, place, 1, [own]);
-    return add.call(this, items);
+    return add.call(this, all);
   });
   onTestFinished(() => spy.mockRestore());
   await world.finish(appendAt(old.cluster, place, 1, [deletion('pay-value')]));
@@ -314,16 +316,42 @@ it('a sync writes the ledger once for all groups that get configs, and once for 
     await world.finish(prepareQueue(old.cluster, position.group, { attempts: 3 }, () => {}));
     await world.finish(commitOffsets(old.cluster, name, [{ ...ORDERS, offset: 0 }]));
   }
-  const [add, remove] = [vi.spyOn(Ledger.prototype, 'add'), vi.spyOn(Ledger.prototype, 'remove')];
-  onTestFinished(() => add.mockRestore());
-  onTestFinished(() => remove.mockRestore());
+  const watch = (method: 'add' | 'remove', kind: string) => {
+    const original = Ledger.prototype[method];
+    const calls: { size: number; isArray: boolean }[] = [];
+    const spy = vi.spyOn(Ledger.prototype, method).mockImplementation(function (this: Ledger, items) {
+      const all = [...items];
+      const size = all.filter((item) => item.startsWith(`["${kind}"`)).length;
+      if (size > 0) calls.push({ size, isArray: Array.isArray(items) });
+      return original.call(this, all);
+    });
+    onTestFinished(() => spy.mockRestore());
+    return calls;
+  };
+  const calls = [watch('add', 'config'), watch('remove', 'offsets')];
   await world.mirror(old, fresh);
   await world.run(12_000);
   await world.finish(stopMirror(fresh.cluster, 'old'));
   for (const name of names) await world.finish(deleteGroup(old.cluster, name));
   await world.mirror(old, fresh);
   await world.run(8000);
-  const sizes = (calls: readonly (readonly [readonly string[]])[], kind: string) =>
-    calls.map(([items]) => items.filter((item) => item.startsWith(`["${kind}"`)).length).filter((size) => size > 0);
-  expect([sizes(add.mock.calls, 'config'), sizes(remove.mock.calls, 'offsets')]).toEqual([[3], [3]]);
+  // The item of each config repeats its group ID, so an array of them all could take gigabytes.
+  expect(calls).toMatchObject([[{ size: 3, isArray: false }], [{ size: 3 }]]);
+});
+
+it.each(['mirror', 'restore'])('a %s copies the other configs of a group that has an unknown one', async (how) => {
+  const { world, old, fresh } = await start();
+  const position = { ...ORDERS, group: 'mail', offset: 0, metadata: '', isShareGroup: true };
+  await world.finish(writeGroupOffsets(old.cluster, [position]));
+  await world.finish(prepareQueue(old.cluster, 'mail', { attempts: 3 }, () => {}));
+  const { configsOfGroup: read } = groupConfigs;
+  const spy = vi.spyOn(groupConfigs, 'configsOfGroup').mockImplementation(async (cluster, group) => {
+    const configs = await read(cluster, group);
+    return Object.keys(configs).length === 0 ? configs : { ...configs, 'share.future': '1' };
+  });
+  onTestFinished(() => spy.mockRestore());
+  await (how === 'mirror' ? world.mirror(old, fresh) : world.backUp(old));
+  const { notCopied } = await (how === 'mirror' ? world.promote(fresh) : world.restore(fresh));
+  expect(notCopied).toContain('group mail has configs that Samsa does not have: share.future');
+  expect(await world.finish(read(fresh.cluster, 'mail'))).toMatchObject({ 'share.delivery.count.limit': '3' });
 });
