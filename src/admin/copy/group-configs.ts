@@ -7,6 +7,8 @@ import { listGroups } from '../../client/groups/groups.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
+import { someOf } from '../../common/collections/wording.ts';
+import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { GroupOffset } from './group-offsets.ts';
 import { valuesOf } from './topics.ts';
 
@@ -19,6 +21,14 @@ export interface GroupConfigs {
 export async function configsOfGroup(cluster: Cluster, name: string): Promise<Record<string, string>> {
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name });
   return valuesOf(configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG));
+}
+
+/** Leaves out the configs that Samsa does not have, because it would refuse the group's others along with them. */
+export function withKnownConfigs({ group, configs }: GroupConfigs, omit: (sentence: string) => void): GroupConfigs {
+  const isKnown = (name: string) => Object.hasOwn(groupResourceKeys, name) || Object.hasOwn(laterGroupKeys, name);
+  const unknown = Object.keys(configs).filter((name) => !isKnown(name));
+  if (unknown.length > 0) omit(`group ${group} has configs that Samsa does not have: ${someOf(unknown)}`);
+  return { group, configs: Object.fromEntries(Object.entries(configs).filter(([name]) => isKnown(name))) };
 }
 
 /**

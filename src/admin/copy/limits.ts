@@ -22,7 +22,7 @@ export async function totalLimit(cluster: Cluster, key: string): Promise<number>
 }
 
 /** Like `items.map(convert)`, but lets a broker that runs this serve its clients in between. */
-export async function mapInSlices<T, U>(cluster: Cluster, items: readonly T[], convert: (item: T) => U): Promise<U[]> {
+export async function mapInSlices<T, U>(cluster: Cluster, items: Iterable<T>, convert: (item: T) => U): Promise<U[]> {
   const slices = cluster.ports.scheduler?.slices().begin();
   const converted: U[] = [];
   for (const item of items) {

@@ -6,7 +6,7 @@ import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
+import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { findGroup, listGroups } from '../../client/groups/groups.ts';
@@ -15,7 +15,7 @@ import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { someOf } from '../../common/collections/wording.ts';
-import { configsOfGroup, type GroupConfigs, incompleteQueues } from '../copy/group-configs.ts';
+import { configsOfGroup, type GroupConfigs, incompleteQueues, withKnownConfigs } from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
@@ -191,11 +191,15 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       else if (!isError(failure, 'INVALID_CONFIG', 'INVALID_REQUEST')) throw failure;
       else notes.push(`the configs of group ${group} are not copied: ${failure.message}`);
     });
-  // Finish reading the source first, so that it cannot stall until what was read from this cluster is outdated.
-  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id))))
-    await attempt(group, async () => found.push({ group, configs: await configsOfGroup(source, group) }));
+  // Finish reading the source first, so that it cannot stall until the local members and configs are outdated.
+  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
+    await attempt(group, async () => {
+      const configs = await configsOfGroup(source, group);
+      found.push(withKnownConfigs({ group, configs }, (sentence) => notes.push(sentence)));
+    });
+  }
   const running = found.length === 0 ? new Set() : await runningGroups(destination);
-  const changed = new Map<string, { name: string; value: string | null; configOperation: number }[]>();
+  const changed = new Map<string, ConfigChange[]>();
   for (const { group, configs } of found) {
     await attempt(group, async () => {
       const local = await configsOfGroup(destination, group);
@@ -215,20 +219,18 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       if (changes.length > 0) changed.set(group, changes);
     });
   }
-  const items = await mapInSlices(source, [...changed], ([group, changes]) =>
-    changes.map(({ name }) => configItem(group, name)),
-  );
-  await ledger.add(items.flat());
-  const deleted: string[] = [];
+  await ledger.add(configItems(changed));
+  const deleted = new Map<string, ConfigChange[]>();
   try {
     for (const [group, changes] of changed) {
       await attempt(group, async () => {
         await alterConfigs(destination, { type: ConfigResourceType.GROUP, name: group }, changes);
-        for (const { name, value } of changes) if (value === null) deleted.push(configItem(group, name));
+        const deletions = changes.filter(({ value }) => value === null);
+        deleted.set(group, deletions);
       });
     }
   } finally {
-    await ledger.remove(deleted);
+    await ledger.remove(configItems(deleted));
   }
   if (hidden.length > 0) {
     notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
@@ -260,4 +262,9 @@ function ledgerItem({ group, topic }: GroupOffset): string {
 
 function configItem(group: string, name: string): string {
   return JSON.stringify(['config', group, name]);
+}
+
+/** Yields one item at a time, because each repeats its group ID, and all together could exhaust the heap. */
+function* configItems(changed: ReadonlyMap<string, readonly ConfigChange[]>): Generator<string> {
+  for (const [group, changes] of changed) for (const { name } of changes) yield configItem(group, name);
 }

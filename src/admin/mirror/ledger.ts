@@ -47,7 +47,7 @@ export class Ledger {
   }
 
   /** Stores the ledger even if it is empty, which distinguishes a new mirror from one that `adopts`. */
-  async add(items: readonly string[]): Promise<void> {
+  async add(items: Iterable<string>): Promise<void> {
     const added = (await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash));
     if (added.length === 0 && this.#stored[0] !== undefined) return;
     if (this.#hashes.size + added.length > MAX_ENTRIES) {
@@ -59,7 +59,7 @@ export class Ledger {
     await this.#store([...new Set([...this.#hashes, ...added])]);
   }
 
-  async remove(items: readonly string[]): Promise<void> {
+  async remove(items: Iterable<string>): Promise<void> {
     const removed = new Set(await mapInSlices(this.#cluster, items, hashOf));
     if (removed.size > 0) await this.#store([...this.#hashes].filter((hash) => !removed.has(hash)));
   }
