@@ -1093,3 +1093,15 @@ it("a source's groups, ACLs and notes do not become keys that V8 hashes by their
   expect(await world.finish(readAcls(fresh.cluster))).toHaveLength(1);
   expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['a'])))).toMatchObject([{ group: name }]);
 });
+
+it('verify and pruning warn of a backup that has left out delayed messages', async () => {
+  const { world, old } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  await world.backUp(old);
+  const archive = new Archive(world.bucket);
+  const last = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  await world.finish(archive.writeBackup({ ...last, delayedMessages: 2 }));
+  const warnings = [`backup ${last.id}: pending delayed messages are not backed up`];
+  expect(await world.finish(verify(world.bucket, { signal }))).toMatchObject({ warnings });
+  expect(await world.finish(prune(world.bucket, { signal, keep: 1, dryRun: true }))).toMatchObject({ warnings });
+});

@@ -319,3 +319,66 @@ it("a recreated topic does not get its predecessor's queue position", async () =
   await world.restore(fresh, { atMs });
   expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).toMatchObject([{ offset: 1 }]);
 });
+
+it("a deleted topic is restored with its own ACLs, and not with its successor's", async () => {
+  const world = new Sites(1);
+  const old = await world.open(AUTHORIZER);
+  const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
+  const resource = { resourceType: ResourceType.TOPIC, resourceName: 'orders', patternType: PatternType.LITERAL };
+  const create = async (principal: string) => {
+    await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+    await world.finish(addAcls(old.cluster, [{ ...rule, ...resource, principal }]));
+    await world.backUp(old);
+  };
+  await create('User:alice');
+  const atMs = world.time.now();
+  await world.deleteTopic(old, 'orders');
+  await create('User:bob');
+  const options = { atMs, topics: ['orders'], renames: new Map([['orders', 'old']]), dryRun: true };
+  expect((await world.restore(old, options)).aclRules).toMatchObject([{ principal: 'User:alice' }]);
+});
+
+it("a restore warns of repeated deliveries if only the earlier backup has the scheduler's log", async () => {
+  const { world, old, fresh, send } = await start();
+  await send({ value: 'soon', partition: 0, delayMs: 20_000 });
+  await world.backUp(old);
+  await world.run(25_000);
+  const atMs = world.time.now();
+  await world.run(500);
+  const archive = new Archive(world.bucket);
+  const later = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  await world.finish(archive.writeBackup({ ...later, topics: later.topics.filter(({ role }) => role === 'data') }));
+  const { warnings } = await world.restore(fresh, { atMs, dryRun: true });
+  expect(warnings).toContainEqual(expect.stringMatching(/^delayed messages .* are delivered again/));
+});
+
+it('a topic that was restored after the requested time does not supply its later queue position', async () => {
+  const { world, old, fresh, send } = await start();
+  const position = { group: 'mail', topic: 'orders', partition: 0, metadata: '', isShareGroup: true };
+  await send({ value: 'a' }, { value: 'b' });
+  await world.finish(writeGroupOffsets(old.cluster, [{ ...position, offset: 1 }]));
+  await world.backUp(old);
+  const atMs = world.time.now();
+  await world.deleteTopic(old, 'orders');
+  await world.restore(old, { topics: ['orders'] });
+  await world.finish(writeGroupOffsets(old.cluster, [{ ...position, offset: 2 }]));
+  await world.backUp(old);
+  await world.restore(fresh, { atMs });
+  expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).toMatchObject([{ offset: 1 }]);
+});
+
+it("a deleted topic does not get its successor's offset if compaction has removed the deletion", async () => {
+  const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await world.deleteTopic(old, 'orders');
+  for (const name of ['orders', 'other']) await world.finish(ensureTopic(old.cluster, { name }));
+  await commit(3);
+  const atMs = world.time.now();
+  await supersede(() =>
+    world.finish(commitOffsets(old.cluster, 'other', [{ topic: 'other', partition: 0, offset: 0 }])),
+  );
+  await world.backUp(old);
+  await world.restore(fresh, { atMs, topics: ['orders'] });
+  expect(await offsetsIn(fresh)).toEqual([10]);
+});
