@@ -98,13 +98,14 @@ export async function offsetHistory(
      */
     const positions = new Map<string, number>();
     const deleted = new Set<string>();
-    let [nextOffset, lastGap, isPast] = [0, -1, false];
+    let [nextOffset, lastGap, isPast, hasNewGap] = [0, -1, false, false];
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);
-      if (found === null && timestamp >= (deletedAfterMs.get(place.topic) ?? Number.POSITIVE_INFINITY))
+      // Compaction since the earlier backup may have removed the tombstone.
+      if ((found === null || hasNewGap) && timestamp >= (deletedAfterMs.get(place.topic) ?? Number.POSITIVE_INFINITY))
         deleted.add(name);
       if (found === undefined || deleted.has(name) || position < (positions.get(name) ?? 0)) return;
       positions.set(name, position);
@@ -112,6 +113,7 @@ export async function offsetHistory(
     };
     const add = (stored: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) isComplete = false;
+      hasNewGap ||= isAfterGap && stored.nextOffset > partition.earlierOffset;
       if (isAfterGap && !isPast && nextOffset < partition.cutOffset) lastGap = stored.baseOffset;
       ({ nextOffset } = stored);
       const batch = scanOf.get(partition)!.select(stored);

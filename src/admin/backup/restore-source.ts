@@ -226,20 +226,24 @@ export function stateAt(
 }
 
 /**
- * Makes a recreated topic the default for its name if it already had records at `atMs`.
+ * Makes a recreated topic the default for its name if it already had records at `atMs`. Records from before the earlier
+ * backup do not count, because a later restore may have copied them.
  * @param topics the result of `mergeTopics`, which lists deleted topics last
  */
 async function preferRecreated(topics: SourceTopic[], atMs: number, signal: AbortSignal): Promise<SourceTopic[]> {
-  const hadRecords = async ({ partitions }: SourceTopic): Promise<boolean> => {
+  const defaults = new Map(topics.map((topic) => [topic.name, topic]));
+  const hadRecords = async ({ name, partitions }: SourceTopic): Promise<boolean> => {
+    const { deletedAfterMs = 0 } = defaults.get(name)!;
     for (const partition of partitions) {
-      for await (const [first] of readBatches(partition, 0, () => {}, signal)) {
-        if (first !== undefined && Math.min(first.baseTimestamp, first.maxTimestamp) <= atMs) return true;
+      for await (const chunk of readBatches(partition, 0, () => {}, signal)) {
+        const first = chunk.find(({ maxTimestamp }) => maxTimestamp > deletedAfterMs);
+        if (first === undefined) continue;
+        if (Math.min(first.baseTimestamp, first.maxTimestamp) <= atMs) return true;
         break;
       }
     }
     return false;
   };
-  const defaults = new Map(topics.map((topic) => [topic.name, topic]));
   const preferred: SourceTopic[] = [];
   for (const topic of topics.filter((each) => defaults.get(each.name) !== each)) {
     // A damaged topic is preferred too, so that restoring it fails instead of returning its predecessor's records.

@@ -494,13 +494,10 @@ async function planRestore(
 
   const existingAcls = await readAcls(cluster);
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
-  const archivedAcls = aclsToRestore(
-    state.acls,
-    existingAcls ?? [],
-    names,
-    surviving,
-    isWhole && surviving.size === 0,
-  );
+  const isRebuilt = isWhole && surviving.size === 0;
+  // The current ACLs of a reused name belong to the successor.
+  for (const { name, topicId } of restored) if (!topicIds.has(topicId)) surviving.delete(name);
+  const archivedAcls = aclsToRestore(state.acls, existingAcls ?? [], names, surviving, isRebuilt);
   const newGroups = new Set(offsets.map(({ group }) => group));
   for (const { groupId } of archivedAcls.length > 0 ? await listGroups(cluster) : []) newGroups.delete(groupId);
   const acls = options.allAcls ? archivedAcls : confinedAcls(archivedAcls, new Set(names.values()), newGroups);
