@@ -62,6 +62,7 @@ export async function findDelayedMessages(
     };
     const offsets = await findPending(log, copies);
     found.push({ log, copies, offsets });
+    if (partition.endsEarly && offsets.length > 0 && endingEarly.size < all.size) account.warn(OUTDATED);
     // A message that is pending in both logs is sent twice, but stored once.
     const known = new Set(counted.get(partition.partition));
     count += offsets.filter((offset) => !known.has(offset)).length;
@@ -75,5 +76,7 @@ export async function findDelayedMessages(
   };
 }
 
+const OUTDATED =
+  'delayed messages come from the backup before that time, so those that were delivered or cancelled in between are delivered again';
 const COMPACTED =
   'delayed messages that were pending at that time may be missing, if they were delivered and compacted before the next backup';

@@ -120,6 +120,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     }
     for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
     for (const sentence of backup.omissions ?? []) lastOmittedIn.set(sentence, id);
+    if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
     for (const [key, segment] of segmentsOf(backup)) {
