@@ -4,12 +4,14 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { deleteAcls } from '../../../src/admin/acls.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
-import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import * as aclCopies from '../../../src/admin/copy/acls.ts';
+import { aclKey, addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import * as groupConfigs from '../../../src/admin/copy/group-configs.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
 import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
@@ -354,4 +356,44 @@ it.each(['mirror', 'restore'])('a %s copies the other configs of a group that ha
   const { notCopied } = await (how === 'mirror' ? world.promote(fresh) : world.restore(fresh));
   expect(notCopied).toContain('group mail has configs that Samsa does not have: share.future');
   expect(await world.finish(read(fresh.cluster, 'mail'))).toMatchObject({ 'share.delivery.count.limit': '3' });
+});
+
+async function startAclSync() {
+  const { world, old, fresh } = await start();
+  const ledger = new Ledger(fresh.cluster, 'old', new Map(), false);
+  const acls = new AclSync(old.cluster, fresh.cluster, 'mirrored', ledger);
+  const sync = (topics = ['orders']) =>
+    world.finish(acls.read([]).then(() => acls.copy(ResourceType.TOPIC, topics, () => false)));
+  return { world, old, fresh, ledger, sync };
+}
+
+it('a sync without changes builds the key of an ACL once for each cluster', async () => {
+  const { world, old, sync } = await startAclSync();
+  await world.finish(addAcls(old.cluster, [mayRead('alice')]));
+  await sync();
+  const spy = vi.spyOn(aclCopies, 'aclKey');
+  onTestFinished(() => spy.mockRestore());
+  await sync();
+  expect(spy).toHaveBeenCalledTimes(2);
+});
+
+it('copied ACLs count with the length of their keys, where a control character takes six', async () => {
+  const { world, old, sync } = await startAclSync();
+  await world.finish(addAcls(old.cluster, [mayRead('\x01'.repeat(4000), ResourceType.TOPIC, '*')]));
+  await expect(sync(Array.from({ length: 700 }, (_, at) => `t${at}`))).rejects.toThrow('too many ACLs');
+});
+
+it('a revocation is applied even if it needs too many comparisons for one request', async () => {
+  const { world, fresh, ledger, sync } = await startAclSync();
+  const copies = Array.from({ length: 4000 }, (_, at) => ({ ...mayRead('eve'), host: `10.0.${at >> 8}.${at & 255}` }));
+  await world.finish(ledger.add(copies.map(aclKey)));
+  await world.finish(addAcls(fresh.cluster, copies));
+  await sync();
+  expect(await world.finish(readAcls(fresh.cluster))).toEqual([]);
+});
+
+it('an item that is added many times counts once toward the limit of the ledger', async () => {
+  const { world, ledger } = await startAclSync();
+  await world.finish(ledger.add(Array(200_001).fill('item')));
+  expect(ledger.has('item')).toBe(true);
 });
