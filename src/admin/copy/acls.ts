@@ -4,6 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { createAcls, describeAcls } from '../acls.ts';
+import { mapInSlices } from './limits.ts';
 
 const ACLS_PER_REQUEST = 1000;
 
@@ -26,9 +27,10 @@ export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}
  */
 export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<Acl[]> {
   if (acls.length === 0) return [];
-  const existing = new Set((await allAcls(cluster)).map(aclKey));
+  const existing = new Set(await mapInSlices(cluster, await allAcls(cluster), aclKey));
+  const keys = await mapInSlices(cluster, acls, aclKey);
   // Create the DENY rules first, so that an interrupted copy never grants more access than the source did.
-  const missing = acls.filter((acl) => !existing.has(aclKey(acl))).sort((a, b) => a.permissionType - b.permissionType);
+  const missing = acls.filter((_, at) => !existing.has(keys[at]!)).sort((a, b) => a.permissionType - b.permissionType);
   for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST) {
     const creations = missing
       .slice(at, at + ACLS_PER_REQUEST)

@@ -20,11 +20,13 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 
 /** Narrowing multiplies the source's wildcard ACLs by the number of its resources. */
 const MAX_COPIES = 100_000;
+/** Counted as JSON, like the keys of the ACLs. */
 const MAX_COPIED_CHARS = 16_000_000;
 /** The limit for comparing the wildcard and prefixed ACLs with the resource names. */
 const MAX_COMPARISONS = 10_000_000;
 /** After about this many comparisons, the sync yields to the event loop. */
 const COMPARISONS_PER_TURN = 5000;
+const FILTERS_PER_REQUEST = 500;
 
 export class AclSync {
   readonly #source: Cluster;
@@ -80,14 +82,19 @@ export class AclSync {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
     if (acls === undefined) return { applied: 0, claimed: [] };
     const local = this.#localAcls.filter((acl) => acl.resourceType === resourceType);
-    const previous = local.filter((acl) => this.#ledger.has(aclKey(acl)));
+    const existing = new Set<string>();
+    const previous: { readonly acl: Acl; readonly key: string }[] = [];
+    await mapInSlices(this.#source, local, (acl) => {
+      const key = aclKey(acl);
+      existing.add(key);
+      if (this.#ledger.has(key)) previous.push({ acl, key });
+    });
     // Include previously mirrored resources, so that a group keeps its ACLs after its offsets have expired in the
     // source.
     const names = new Set([
       ...mirrored,
-      ...previous.filter((acl) => !isPattern(acl)).map(({ resourceName }) => resourceName),
+      ...previous.filter(({ acl }) => !isPattern(acl)).map(({ acl }) => acl.resourceName),
     ]);
-    const existing = new Set(local.map(aclKey));
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
     const withheldDenies = new Set<string>();
@@ -97,8 +104,10 @@ export class AclSync {
         yieldedAt = comparisons;
         await nextTurn(this.#source.ports.clock);
       }
-      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) {
-        chars += copy.resourceName.length + copy.principal.length + copy.host.length;
+      const narrowed = this.#scope === 'all' ? [acl] : narrow(acl, names);
+      const ruleChars = narrowed.length === 0 ? 0 : JSON.stringify(acl.principal + acl.host).length;
+      for (const copy of narrowed) {
+        chars += JSON.stringify(copy.resourceName).length + ruleChars;
         if (chars > MAX_COPIED_CHARS) break;
         if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
         else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
@@ -115,11 +124,9 @@ export class AclSync {
     const kept = new Set(keys);
     // A DENY stays for as long as what may be its replacement is not copied.
     const isReplaced = (acl: Acl) => acl.permissionType === AclPermission.DENY && withheldDenies.has(acl.resourceName);
-    const revoked = previous.filter((acl) => !kept.has(aclKey(acl)) && !isReplaced(acl));
-    const revoke = async (permission: number): Promise<void> => {
-      const filters = revoked.filter(({ permissionType }) => permissionType === permission).map(filterFor);
-      if (filters.length > 0) await deleteAcls(this.#destination, filters);
-    };
+    const revoked = previous.filter(({ acl, key }) => !kept.has(key) && !isReplaced(acl));
+    const revoke = (permission: number): Promise<void> =>
+      this.#delete(revoked.map(({ acl }) => acl).filter(({ permissionType }) => permissionType === permission));
     // In this order, a failure never leaves more access than the source grants.
     await revoke(AclPermission.ALLOW);
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
@@ -129,9 +136,24 @@ export class AclSync {
       copies.filter((_, at) => !existing.has(keys[at]!)),
     );
     await revoke(AclPermission.DENY);
-    await this.#ledger.remove(revoked.map(aclKey));
+    await this.#ledger.remove(revoked.map(({ key }) => key));
     const claimed =
-      this.#scope === 'all' ? [] : previous.filter((acl) => kept.has(aclKey(acl)) && isLocal(acl.resourceName));
-    return { applied: kept.size, claimed: claimed.map(({ resourceName }) => resourceName) };
+      this.#scope === 'all' ? [] : previous.filter(({ acl, key }) => kept.has(key) && isLocal(acl.resourceName));
+    return { applied: kept.size, claimed: claimed.map(({ acl }) => acl.resourceName) };
+  }
+
+  /** Halves a request that is too large, or that the controller refuses for needing too many comparisons. */
+  async #delete(acls: readonly Acl[]): Promise<void> {
+    if (acls.length <= FILTERS_PER_REQUEST) {
+      try {
+        if (acls.length > 0) await deleteAcls(this.#destination, acls.map(filterFor));
+        return;
+      } catch (failure) {
+        if (acls.length === 1 || !(failure instanceof KafkaError && failure.error === 'INVALID_REQUEST')) throw failure;
+      }
+    }
+    const half = Math.ceil(acls.length / 2);
+    await this.#delete(acls.slice(0, half));
+    await this.#delete(acls.slice(half));
   }
 }

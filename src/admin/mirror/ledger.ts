@@ -48,15 +48,15 @@ export class Ledger {
 
   /** Stores the ledger even if it is empty, which distinguishes a new mirror from one that `adopts`. */
   async add(items: Iterable<string>): Promise<void> {
-    const added = (await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash));
-    if (added.length === 0 && this.#stored[0] !== undefined) return;
-    if (this.#hashes.size + added.length > MAX_ENTRIES) {
+    const added = new Set((await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash)));
+    if (added.size === 0 && this.#stored[0] !== undefined) return;
+    if (this.#hashes.size + added.size > MAX_ENTRIES) {
       throw new KafkaError(
         'POLICY_VIOLATION',
         `a mirror copies at most ${MAX_ENTRIES} ACLs, groups, subjects and schemas`,
       );
     }
-    await this.#store([...new Set([...this.#hashes, ...added])]);
+    await this.#store([...this.#hashes, ...added]);
   }
 
   async remove(items: Iterable<string>): Promise<void> {
