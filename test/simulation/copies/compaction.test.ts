@@ -382,3 +382,35 @@ it("a deleted topic does not get its successor's offset if compaction has remove
   await world.restore(fresh, { atMs, topics: ['orders'] });
   expect(await offsetsIn(fresh)).toEqual([10]);
 });
+
+it("a recreated topic does not get its predecessor's offset if compaction has removed the deletion", async () => {
+  const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
+  await advance(0, 10);
+  await world.backUp(old);
+  await world.deleteTopic(old, 'orders');
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  await world.finish(new Producer(old.cluster).send('orders', Array(20).fill({ value: 'new' })));
+  await commit(3);
+  const atMs = world.time.now();
+  await supersede(() => commit(5));
+  await world.backUp(old);
+  const { warnings } = await world.restore(fresh, { atMs });
+  expect(await offsetsIn(fresh)).toEqual([5]);
+  expect(warnings).toContainEqual(expect.stringMatching(/position of billing .* skips the records in between/));
+});
+
+it('a restore to a time does not read a recreated topic that it does not select', async () => {
+  const { world, old, fresh, send } = await start();
+  await world.finish(new Producer(old.cluster).send('other', [{ value: 'a' }]));
+  await send({ value: 'a' });
+  await world.backUp(old);
+  await world.deleteTopic(old, 'orders');
+  const atMs = world.time.now();
+  await world.restore(old, { topics: ['orders'] });
+  await world.backUp(old);
+  const read = vi.spyOn(Archive.prototype, 'readSegment');
+  onTestFinished(() => read.mockRestore());
+  await world.restore(fresh, { atMs, topics: ['other'], dryRun: true });
+  const keys = read.mock.calls.map(([key]) => key).join();
+  expect([keys.includes('other'), keys.includes('orders')]).toEqual([true, false]);
+});

@@ -353,8 +353,10 @@ it.each(['mirror', 'restore'])('a %s copies the other configs of a group that ha
   });
   onTestFinished(() => spy.mockRestore());
   await (how === 'mirror' ? world.mirror(old, fresh) : world.backUp(old));
+  const sentence = 'group mail has configs that Samsa does not have: share.future';
+  if (how === 'restore') expect((await world.restore(fresh, { dryRun: true })).notCopied).toContain(sentence);
   const { notCopied } = await (how === 'mirror' ? world.promote(fresh) : world.restore(fresh));
-  expect(notCopied).toContain('group mail has configs that Samsa does not have: share.future');
+  expect(notCopied).toContain(sentence);
   expect(await world.finish(read(fresh.cluster, 'mail'))).toMatchObject({ 'share.delivery.count.limit': '3' });
 });
 
