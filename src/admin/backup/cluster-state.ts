@@ -7,7 +7,7 @@ import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
-import { configsOfGroup, withKnownConfigs } from '../copy/group-configs.ts';
+import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
 import { describeUsers } from '../users.ts';
@@ -81,7 +81,7 @@ export async function addGroupConfigs(
   groups: ClusterState['groupConfigs'],
   warn: Warn,
 ): Promise<void> {
-  for (const { group, configs } of groups.map((each) => withKnownConfigs(each, warn))) {
+  for (const { group, configs } of groups) {
     await unlessRefused(cluster, `the configs of group ${group} were not restored`, warn, async () => {
       const existing = await configsOfGroup(cluster, group);
       const changes = Object.entries(configs)

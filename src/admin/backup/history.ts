@@ -80,11 +80,13 @@ export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group'
  * are included only if that transaction's records are restored.
  * @param deletedAfterMs for restored topics that were deleted, a time at which they still existed. They keep the offsets
  * from before the deletion.
+ * @param recreated the restored topics whose name belongs to another topic in the earlier backup, as do its commits
  */
 export async function offsetHistory(
   scans: readonly PartitionScan[],
   options: TransferOptions,
   deletedAfterMs: ReadonlyMap<string, number> = new Map(),
+  recreated: ReadonlySet<string> = new Set(),
 ): Promise<OffsetHistory> {
   const uncertain = new Set<string>();
   const offsets = new Map<string, GroupOffset | null>();
@@ -98,10 +100,12 @@ export async function offsetHistory(
      */
     const positions = new Map<string, number>();
     const deleted = new Set<string>();
+    const earlierEnd = partition.endsEarly ? partition.endOffset : (partition.earlierEnd ?? 0);
     let [nextOffset, lastGap, isPast, hasNewGap] = [0, -1, false, false];
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
+      if (position < earlierEnd && recreated.has(place.topic)) return;
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);
       // Compaction since the earlier backup may have removed the tombstone.

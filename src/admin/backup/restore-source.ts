@@ -9,6 +9,7 @@ import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { deletedBefore } from '../copy/account.ts';
 import { aclKey, isPattern } from '../copy/acls.ts';
 import { SchemaCollector } from '../copy/schemas.ts';
+import { topicMatcher } from '../copy/topics.ts';
 import {
   type Archive,
   type ArchivedPartition,
@@ -40,6 +41,8 @@ export interface SourcePartition
     Pick<ArchivedPartition, 'startOffset' | 'cutOffset' | 'endOffset'> {
   /** Records below this offset were written before the restore's point in time, regardless of their timestamps. */
   readonly earlierOffset: number;
+  /** If the records come from the backups before and after that time, the offset at which those of the first end. */
+  readonly earlierEnd?: number;
   /** If set, the restore ends before this offset, regardless of its point in time. */
   readonly requestedEnd?: number | undefined;
   /** Whether the records end with the backup before the point in time, because the next one does not continue them. */
@@ -111,6 +114,13 @@ export async function schemaRecordsIn(
   return collector.records;
 }
 
+interface BackupChoice {
+  readonly atMs?: number | undefined;
+  readonly backupId?: string | undefined;
+  readonly topics?: readonly string[] | undefined;
+  readonly signal: AbortSignal;
+}
+
 /**
  * Chooses the backup to use for a point in time: the first backup taken after that time or, if there is none, the
  * latest backup. The backup before the chosen one supplies any records and topics that were deleted between the two.
@@ -118,11 +128,7 @@ export async function schemaRecordsIn(
 export async function backupSource(
   archive: Archive,
   { ids, damagedIndex }: Contents,
-  {
-    atMs,
-    backupId,
-    signal,
-  }: { readonly atMs?: number | undefined; readonly backupId?: string | undefined; readonly signal: AbortSignal },
+  { atMs, backupId, topics: patterns = [], signal }: BackupChoice,
 ): Promise<RestoreSource> {
   const { name } = archive.store;
   if (ids.length === 0) throw new BackupError(`${name} has no complete backup`);
@@ -169,7 +175,7 @@ export async function backupSource(
   }));
   return {
     backupId: id,
-    topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),
+    topics: atMs === undefined ? topics : await preferRecreated(topics, patterns, atMs, signal),
     earlier,
     later: earlier === backup ? undefined : backup,
     earlierSchedulerLog,
@@ -230,7 +236,13 @@ export function stateAt(
  * backup do not count, because a later restore may have copied them.
  * @param topics the result of `mergeTopics`, which lists deleted topics last
  */
-async function preferRecreated(topics: SourceTopic[], atMs: number, signal: AbortSignal): Promise<SourceTopic[]> {
+async function preferRecreated(
+  topics: SourceTopic[],
+  patterns: readonly string[],
+  atMs: number,
+  signal: AbortSignal,
+): Promise<SourceTopic[]> {
+  const matches = topicMatcher(patterns);
   const defaults = new Map(topics.map((topic) => [topic.name, topic]));
   const hadRecords = async ({ name, partitions }: SourceTopic): Promise<boolean> => {
     const { deletedAfterMs = 0 } = defaults.get(name)!;
@@ -246,6 +258,7 @@ async function preferRecreated(topics: SourceTopic[], atMs: number, signal: Abor
   };
   const preferred: SourceTopic[] = [];
   for (const topic of topics.filter((each) => defaults.get(each.name) !== each)) {
+    if (topic.role === 'data' && !matches(topic.name) && !patterns.includes(topic.topicId)) continue;
     // A damaged topic is preferred too, so that restoring it fails instead of returning its predecessor's records.
     if ((await hadRecords(topic).catch(damage)) !== false) preferred.push(topic);
   }
@@ -276,6 +289,7 @@ function mergeTopics(
           ...own,
           startOffset: old.startOffset,
           earlierOffset: old.cutOffset,
+          earlierEnd: old.endOffset,
           segments: [...segments, ...added],
         };
       }

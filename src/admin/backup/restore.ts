@@ -25,7 +25,13 @@ import { runToEnd } from '../../common/platform/workers/executor.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
 import { aclKey, addAcls, narrow, readAcls } from '../copy/acls.ts';
-import { type GroupConfigs, incompleteQueues, topicsOfLocalQueues, topicsOfQueue } from '../copy/group-configs.ts';
+import {
+  type GroupConfigs,
+  incompleteQueues,
+  topicsOfLocalQueues,
+  topicsOfQueue,
+  withKnownConfigs,
+} from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
@@ -234,7 +240,7 @@ async function withoutLocalGroups(
   cluster: Cluster,
   archived: readonly GroupConfigs[],
   targets: readonly Target[],
-  { note }: Account,
+  { note, omit }: Account,
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
   const others = new Set(await otherTopics(cluster, targets));
@@ -243,7 +249,7 @@ async function withoutLocalGroups(
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
   if (kept.length > 0)
     note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
-  return archived.filter(({ group }) => !local.has(group));
+  return archived.filter(({ group }) => !local.has(group)).map((each) => withKnownConfigs(each, omit));
 }
 
 /**
@@ -478,8 +484,11 @@ async function planRestore(
   const deletions = targets.flatMap(({ source: { name, deletedAfterMs: ms } }) =>
     ms === undefined ? [] : [[name, ms] as const],
   );
-  const history = await offsetHistory(groupLog.map(scanOf), options, new Map(deletions));
   const restored = targets.map((target) => target.source);
+  const earlierIds = new Map(source.earlier?.topics.map(({ name, topicId }) => [name, topicId]));
+  const isRecreated = ({ name, topicId }: SourceTopic) => (earlierIds.get(name) ?? topicId) !== topicId;
+  const recreated = new Set(restored.filter(isRecreated).map(({ name }) => name));
+  const history = await offsetHistory(groupLog.map(scanOf), options, new Map(deletions), recreated);
   const state = stateAt(source, restored, warn);
   const isRestored = (each: GroupOffset) => ends.has(partitionName(each));
   const offsets = offsetsAtCut(state, restored, history, isRestored, warn).map((each) => ({
