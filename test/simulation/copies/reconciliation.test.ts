@@ -385,7 +385,7 @@ it('copied ACLs count with the length of their keys, where a control character t
   await expect(sync(Array.from({ length: 700 }, (_, at) => `t${at}`))).rejects.toThrow('too many ACLs');
 });
 
-it('a revocation is applied even if it needs too many comparisons for one request', async () => {
+it('a revocation is applied even if it needs too many comparisons for one request', { tags: 'long' }, async () => {
   const { world, fresh, ledger, sync } = await startAclSync();
   const copies = Array.from({ length: 4000 }, (_, at) => ({ ...mayRead('eve'), host: `10.0.${at >> 8}.${at & 255}` }));
   await world.finish(ledger.add(copies.map(aclKey)));
@@ -394,7 +394,7 @@ it('a revocation is applied even if it needs too many comparisons for one reques
   expect(await world.finish(readAcls(fresh.cluster))).toEqual([]);
 });
 
-it('an item that is added many times counts once toward the limit of the ledger', async () => {
+it('an item that is added many times counts once toward the limit of the ledger', { tags: 'long' }, async () => {
   const { world, ledger } = await startAclSync();
   await world.finish(ledger.add(Array(200_001).fill('item')));
   expect(ledger.has('item')).toBe(true);
