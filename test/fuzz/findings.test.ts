@@ -32,9 +32,9 @@ async function withTopic() {
 
 test('an error message that quotes a maximum-length string is truncated to fit the response', async () => {
   const { client } = await withTopic();
-  const topics = [
-    { name: 'u', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'retention.ms', value: LONGEST }] },
-  ];
+  // Most other topic configs are refused for their length, without being quoted.
+  const configs = [{ name: 'leader.replication.throttled.replicas', value: LONGEST }];
+  const topics = [{ name: 'u', numPartitions: 1, replicationFactor: 1, configs }];
   const [topic] = (await client.request(api.createTopics, 7, { topics, timeoutMs: NEVER_MS })).topics;
   expect(topic).toMatchObject({ errorCode: ErrorCode.INVALID_CONFIG, errorMessage: expect.stringContaining('xxxx') });
 });
