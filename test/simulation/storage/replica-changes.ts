@@ -63,7 +63,9 @@ async function tearDerived(replica: StoppedReplica): Promise<void> {
   const localStart = Number.parseInt(namesIn(replica, /\.log$/)[0] ?? '', 10);
   const isListed = new RegExp(`"localStartOffset":${localStart}\\b`).test(manifestOf(replica));
   const isIrreplaceable = model.mostLocalStart > model.leastStart && /snapshot/.test(pattern.source) && !isListed;
-  for (const name of isIrreplaceable ? [] : namesIn(replica, pattern)) {
+  // The files that survive may be older than the lost ones, and must not be taken for them.
+  const share = world.pick([0.3, 0.7, 1, 1])!;
+  for (const name of isIrreplaceable ? [] : namesIn(replica, pattern).filter(() => world.chance(share))) {
     const path = `${directory}/${name}`;
     world.tell(`${isRemoved ? 'lose' : 'tear'} ${path}`);
     if (isRemoved) await disk.remove(path);
