@@ -1,6 +1,7 @@
 /** What may happen to the files of a stopped replica: damage, lost metadata, and leftover copies. */
 import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
+import { decodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { World } from '../world.ts';
 import { batchEnds, offline, spoilTransactionIndex } from './damage.ts';
@@ -13,6 +14,7 @@ export interface StoppedReplica {
   /** The partition directory. */
   readonly directory: string;
   readonly model: ReplicaModel;
+  readonly isTiered: boolean;
   readonly isGraceful: boolean;
   /** Whether the machine was rebooted after a kill, so that nothing shows that the page cache reached the disk. */
   readonly isRebooted: boolean;
@@ -150,12 +152,21 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
   // The limits are those of docs/storage.md.
   const baseOffset = Number.parseInt(name, 10);
   const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));
+  // An upload first flushes the producer snapshot at the segment's end.
+  const isCopied = replica.isTiered && next !== undefined && hasSnapshot(disk, `${directory}/${next}`);
   return {
+    ...(isCopied && world.chance(0.7) && { copiedUntil: segmentEnd }),
     from: damage === 'lose' ? baseOffset : from,
     to: !isFlushed ? model.end : damage === 'lose' || damage === 'shorten' ? segmentEnd : to,
     isReported: isFlushed && hasManifest && !model.hadFullDisk && (isGraceful || segmentEnd < model.writtenTo),
     needsCleanStart: isLast && damage === 'offset',
   };
+}
+
+/** Whether the segment at `path` has a valid producer snapshot at its base offset. */
+export function hasSnapshot(disk: MemoryFileSystem, path: string): boolean {
+  const bytes = disk.startup.readFile(path.replace(/\.log$/, '.snapshot'));
+  return bytes !== null && decodeProducerSnapshot(bytes) !== undefined;
 }
 
 function isListedAsFlushed(replica: StoppedReplica, baseOffset: number): boolean {

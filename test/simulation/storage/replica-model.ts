@@ -29,6 +29,8 @@ export interface DamagedRange {
   readonly isReported: boolean;
   /** Whether only a startup that directly follows the graceful shutdown can detect the damage. */
   readonly needsCleanStart: boolean;
+  /** If remote storage has a copy of the damaged segment, the offset at which that segment ends. */
+  readonly copiedUntil?: number;
 }
 
 export class ReplicaModel {

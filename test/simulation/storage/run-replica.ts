@@ -111,7 +111,7 @@ class Replica extends World {
       if (isRebooted) machine.disk.remount();
       const stopped = { world: this, disk: machine.disk, model: this.#model, isGraceful, isRebooted };
       this.#damaged = await changeStopped(
-        { ...stopped, directory: `${this.#assigned}/replica-0` },
+        { ...stopped, directory: `${this.#assigned}/replica-0`, isTiered: this.#config.tiering !== null },
         this.#lostManifests,
       );
     }
@@ -207,6 +207,7 @@ class Replica extends World {
     const model = this.#model;
     const lostFrom = await model.check(this.#log, this.#damaged);
     this.checks++;
+    await this.#closeCopiedHole();
     if (this.#damaged !== undefined) {
       await this.#moveHole();
       // A follower refetches what it has lost.
@@ -217,6 +218,20 @@ class Replica extends World {
     model.writtenTo = model.end;
     model.hadFullDisk = false;
     this.#isSound = true;
+  }
+
+  /** Once local retention has removed a damaged segment that remote storage has, nothing may be lost or changed. */
+  async #closeCopiedHole(): Promise<void> {
+    const log = this.#log;
+    const until = this.#damaged?.isReported === true ? this.#damaged.copiedUntil : undefined;
+    if (until === undefined || until > log.logEndOffset) return;
+    log.updateConfig({ ...this.#currentConfig, tiering: { ...TIERING, localRetentionBytes: 0 } });
+    await this.#cleanUp(until);
+    await log.tiered.closeCopiedHoles();
+    log.updateConfig(this.#currentConfig);
+    if (this.#fault !== undefined || log.damagedFrom !== undefined || log.localStartOffset < until) return;
+    this.#damaged = undefined;
+    await this.#model.check(log);
   }
 
   /** A move must not make a log forget its holes. */
