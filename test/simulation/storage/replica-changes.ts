@@ -47,11 +47,20 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
   return damaged;
 }
 
-function namesIn({ disk, directory }: StoppedReplica, pattern: RegExp): string[] {
+function namesIn({ disk, directory }: Pick<StoppedReplica, 'disk' | 'directory'>, pattern: RegExp): string[] {
   return disk.startup
     .list(directory)
     .flatMap(({ name }) => (pattern.test(name) ? name : []))
     .sort();
+}
+
+/** The paths of the `.log` files in a partition directory, oldest first. */
+export function segmentPaths(disk: MemoryFileSystem, directory: string): string[] {
+  return namesIn({ disk, directory }, /\.log$/).map((name) => `${directory}/${name}`);
+}
+
+export function baseOffsetOf(path: string): number {
+  return Number.parseInt(basename(path), 10);
 }
 
 async function tearDerived(replica: StoppedReplica): Promise<void> {
@@ -148,7 +157,12 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
     await disk.writeFile(path, bytes, { sync: true });
   }
   // A missing index makes startup validate the segment. Otherwise, the damage is left to readers and the scrub.
-  if (!isLast || damage === 'payload') await disk.remove(path.replace(/\.log$/, '.index'));
+  // So does a replay of the producer state, if the later snapshots are missing.
+  if ((damage === 'payload' || damage === 'length') && !isLast && from >= model.mostStart && world.chance(0.3)) {
+    for (const snapshot of namesIn(replica, /\.snapshot$/)) {
+      if (baseOffsetOf(snapshot) > from) await disk.remove(`${directory}/${snapshot}`);
+    }
+  } else if (!isLast || damage === 'payload') await disk.remove(path.replace(/\.log$/, '.index'));
   // The limits are those of docs/storage.md.
   const baseOffset = Number.parseInt(name, 10);
   const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));

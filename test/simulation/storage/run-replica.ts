@@ -2,6 +2,7 @@
  * Drives one replica's log as a follower would, without a broker around it. That is cheap enough for dozens of crashes
  * per history, so it finds the bugs that need several in a row. Each startup is checked against a `ReplicaModel`.
  */
+import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
@@ -17,7 +18,8 @@ import type { ProcessPorts, SimulatedMachine } from '../../../src/common/platfor
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { World } from '../world.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
-import { changeStopped } from './replica-changes.ts';
+import { batchEnds } from './damage.ts';
+import { baseOffsetOf, changeStopped, segmentPaths } from './replica-changes.ts';
 import { BATCH_INTERVAL_MS, type DamagedRange, ReplicaModel } from './replica-model.ts';
 import { LOG_DIRS } from './workload.ts';
 
@@ -25,6 +27,8 @@ const PLACE = { topic: 'replica', partition: 0 };
 const LIVES = 40;
 const SOON_MS = 20_000;
 const NEVER_MS = 1e9;
+/** A byte each of a batch's length, magic, attributes and producer ID. */
+const HEADER_BYTES = [10, 16, 22, 50];
 const CLEANER = {
   ...defaultCleanerConfig,
   backoffMs: NEVER_MS,
@@ -262,6 +266,7 @@ class Replica extends World {
       [1, 're-create', () => this.#recreate()],
       [2, 'expire', () => this.#expire()],
       [1, 'idle', () => this.#sleep(this.between([0, 150]))],
+      [1, 'truncate after bit rot', () => this.#truncateAfterRot()],
     ] as const;
     const [, name, run] = this.pick(
       operations.flatMap((each, at) =>
@@ -312,6 +317,38 @@ class Replica extends World {
     this.#model.mayEndAt(offset);
     await this.#onLog((log) => log.truncateTo(offset, { reason: 'it diverges', isLoss: false }));
     this.#model.endAt(offset);
+  }
+
+  /** Truncates while the header of an earlier batch is corrupt. It is then repaired in place, as the scrub would do. */
+  async #truncateAfterRot(): Promise<void> {
+    const { disk } = this.#machine;
+    const offset = this.#someBoundary();
+    const path = segmentPaths(disk, this.#log.directory).findLast((each) => baseOffsetOf(each) < offset);
+    if (path === undefined || this.#logs.futures.get(PLACE) !== undefined) return;
+    const bytes = disk.startup.readFile(path)!;
+    const stored = [...batches(bytes.subarray(0, batchEnds(bytes).at(-1) ?? 0))];
+    const batch = this.pick(stored.filter(({ nextOffset }) => nextOffset <= offset));
+    if (batch === undefined) return;
+    const at = batch.start + this.pick(HEADER_BYTES)!;
+    const intact = bytes[at]!;
+    const write = async (byte: number): Promise<void> => {
+      const file = await disk.open(path);
+      await file.write([Buffer.of(byte)], at);
+      await file.sync();
+      await file.close();
+    };
+    this.tell(`change byte ${at} of ${path}`);
+    const mayFault = this.#mayFault;
+    this.#mayFault = false;
+    await write(intact ^ 0x10);
+    await this.#truncateTo(offset).catch((failure: unknown) => {
+      if (!(failure instanceof KafkaError)) throw failure;
+      // A log that stays online must be usable. One that goes offline needs a restart.
+      if (this.#log.isOffline) this.#fault = 'error';
+    });
+    await write(intact);
+    this.#mayFault = mayFault;
+    if (this.#fault === undefined) await this.#truncateTo(offset);
   }
 
   /** Skips to `offset`, because the leader has deleted the earlier records or has them in remote storage only. */
