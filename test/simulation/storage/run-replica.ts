@@ -136,12 +136,13 @@ class Replica extends World {
   }
 
   async #serve(): Promise<void> {
+    if (LOG_DIRS.every((logDir) => this.#hasLogIn(logDir)) && this.chance(0.3)) await this.#startReassigned();
     // Stale metadata does not know the topic, so the log is set aside.
     if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && this.#mayBeSetAside) {
       this.#model.exportedStart = 0;
-      await (await this.#open(false)).close();
+      await (await this.#open(undefined)).close();
     }
-    this.#logs = await this.#open(true);
+    this.#logs = await this.#open(this.#model.topicId);
     if (this.#fault !== undefined) return;
     await this.#create();
     this.#moves = new LogDirMoves({
@@ -164,6 +165,22 @@ class Replica extends World {
       Object.assign(model, { flushedTo: model.writtenTo, exportedStart: model.leastStart });
   }
 
+  #hasLogIn(logDir: string): boolean {
+    return this.#machine.disk.startup.list(logDir).some(({ name }) => name === 'replica-0');
+  }
+
+  /** Starts once with metadata that assigns no directory, as after a reassignment. The topic is then re-created. */
+  async #startReassigned(): Promise<void> {
+    const { topicId } = this.#model;
+    const mayFault = this.#mayFault;
+    this.tell('the partition was reassigned');
+    this.#newTopic();
+    // This startup must repair any torn topic ID, or the next one would take the log for that of the new topic.
+    this.#mayFault = false;
+    await (await this.#open(topicId)).close();
+    this.#mayFault = mayFault;
+  }
+
   /** Only a single copy with an intact topic ID can be restored after it was set aside. */
   get #mayBeSetAside(): boolean {
     const { startup } = this.#machine.disk;
@@ -177,15 +194,16 @@ class Replica extends World {
     return copies.length === 1 && (copies[0] === current || !paths.includes(current));
   }
 
-  #open(isKnown: boolean): Promise<LogManager> {
-    const isCurrent = (topicId: string): boolean => isKnown && topicId === this.#model.topicId;
+  /** @param knownId the topic ID in the metadata */
+  #open(knownId: string | undefined): Promise<LogManager> {
+    const isCurrent = (topicId: string): boolean => topicId === knownId;
     return LogManager.open({
       ...{ ...this.#ports, dirs: LOG_DIRS, logger: loggerOf(this), cleaner: () => CLEANER },
       ...{ offsetCheckpointIntervalMs: NEVER_MS, highWatermarkCheckpointIntervalMs: NEVER_MS },
       directoryIds: new Map(LOG_DIRS.map((path) => [path, path])),
       configFor: () => this.#currentConfig,
       topicName: (topicId) => (isCurrent(topicId) ? PLACE.topic : undefined),
-      topicId: () => (isKnown ? this.#model.topicId : undefined),
+      topicId: () => knownId,
       assignedDirectory: (topicId) => (isCurrent(topicId) ? this.#assigned : undefined),
       onDirectoryFailure: (_, error) => {
         if (this.#fault === undefined) this.fail(new Violation(`offline without an I/O error: ${error.message}`));
@@ -454,11 +472,15 @@ class Replica extends World {
 
   async #recreate(): Promise<void> {
     if (!this.chance(0.4)) return;
-    this.#model = new ReplicaModel(this);
-    this.#seen.clear();
-    this.#assigned = undefined;
+    this.#newTopic();
     void this.#logs.delete([PLACE]);
     await this.#create();
+  }
+
+  #newTopic(): void {
+    this.#model = new ReplicaModel(this);
+    this.#seen.clear();
+    this.#assigned = this.#damaged = this.#reset = undefined;
   }
 }
 
