@@ -67,7 +67,7 @@ async function tearDerived(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory, model } = replica;
   const pattern = world.pick([...DERIVED, model.mostLocalStart > model.leastStart ? /\.snapshot$/ : /\.timeindex$/])!;
   // Apache Kafka creates the leader epoch checkpoint empty. A time index that ends after an entry looks valid.
-  const length = world.chance(0.5) ? -3 : /epoch/.test(pattern.source) ? 0 : /time/.test(pattern.source) ? 12 : -3;
+  const length = world.pick(/epoch/.test(pattern.source) ? [-3, 0] : /time/.test(pattern.source) ? [-3, 0, 12] : [-3])!;
   model.hasTornTimeIndexes ||= /time/.test(pattern.source);
   const isRemoved = /snapshot|\.index/.test(pattern.source) && world.chance(0.5);
   // Only the snapshots and the manifest know the open transactions of records that are only in remote storage.

@@ -67,8 +67,11 @@ export class ReplicaModel {
     this.topicId = world.random.bytes(16).toString('base64url');
   }
 
-  /** Adds the leader's next batch. Its epoch may be lower than that of a truncated batch. */
-  next(): ModelBatch {
+  /**
+   * Adds the leader's next batch. Its epoch may be lower than that of a truncated batch.
+   * @param backdated by how many batches its timestamp is behind
+   */
+  next(backdated = 0): ModelBatch {
     const world = this.#world;
     const id = ++this.#counter;
     const baseOffset = this.end + (this.wasCompacted && world.chance(0.05) ? world.count(1, 3) : 0);
@@ -86,7 +89,7 @@ export class ReplicaModel {
     const producerId = kind === 'plain' ? id : 0;
     const hasSharedKey = world.chance(0.6);
     // Batches are far apart, so that retention can fall between two of them, but too young for their producers to expire.
-    const timestamp = world.time.now() - 12 * 3_600_000 + id * BATCH_INTERVAL_MS;
+    const timestamp = world.time.now() - 12 * 3_600_000 + (id - backdated) * BATCH_INTERVAL_MS;
     const header = { baseOffset, partitionLeaderEpoch: epoch, producerId, producerEpoch: 0 };
     const contents = Array.from({ length: isMarker ? 1 : world.count(1, 3) }, (_, at) => ({
       timestamp,

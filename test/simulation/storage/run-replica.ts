@@ -309,9 +309,9 @@ class Replica extends World {
     if (this.#log !== log) await this.#onLog(change);
   }
 
-  async #append(): Promise<void> {
+  async #append(backdated = 0): Promise<void> {
     const model = this.#model;
-    const bytes = Buffer.concat(Array.from({ length: this.count(1, 3) }, () => model.next().bytes));
+    const bytes = Buffer.concat(Array.from({ length: this.count(1, 3) }, () => model.next(backdated).bytes));
     await this.#log.appendAsFollower(bytes);
     model.writtenTo = model.end;
     if (this.#config.flushMessages === 1) model.flushedTo = model.end;
@@ -440,7 +440,11 @@ class Replica extends World {
     model.hasTornTimeIndexes = false;
     if (model.isCompacted || this.#config.tiering !== null) return;
     const log = this.#log;
-    for (const kept of model.batches.filter(({ baseOffset }) => baseOffset >= model.mostStart).slice(0, 10)) {
+    // A backfill appends older records, whose index entries then follow those that were lost.
+    const isBackfilled = this.chance(0.5);
+    if (isBackfilled) await this.#append(this.count(2, 6));
+    const live = model.batches.filter(({ baseOffset }) => baseOffset >= model.mostStart);
+    for (const kept of isBackfilled ? live.slice(-10) : live.slice(0, 10)) {
       if (this.#fault !== undefined) break;
       const retentionMs = this.time.now() - kept.timestamp + BATCH_INTERVAL_MS / 2;
       log.updateConfig({ ...this.#currentConfig, retentionMs, retentionBytes: -1 });
