@@ -3,6 +3,7 @@ import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
+import type { AbortedTransaction } from '../../../src/broker/log/segments/transaction-index.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import type { World } from '../world.ts';
 
@@ -160,6 +161,18 @@ export class ReplicaModel {
     return undefined;
   }
 
+  /** Checks only that each abort marker in the log has its index entry. The log may have any range of the batches. */
+  async checkAborts(log: Log): Promise<void> {
+    const { localStartOffset, logEndOffset } = log;
+    const aborted = await log.tiered.abortedBetween(localStartOffset, logEndOffset);
+    for (const batch of this.batches) {
+      if (batch.kind !== 'transactional' || batch.baseOffset < this.mostStart) continue;
+      const marker = this.#markerOf(batch);
+      if (marker?.kind !== 'abort' || marker.baseOffset < localStartOffset || marker.baseOffset >= logEndOffset) continue;
+      if (!isAmong(aborted, batch)) throw new Violation(`the aborted offset ${batch.baseOffset} is visible`);
+    }
+  }
+
   async #read(log: Log, fail: (what: string) => never): Promise<Set<ModelBatch>> {
     const byOffset = new Map(this.batches.map((batch) => [batch.baseOffset, batch]));
     const served = new Set<ModelBatch>();
@@ -213,10 +226,7 @@ export class ReplicaModel {
       }
       if (kind !== 'transactional') continue;
       const isOpen = openFrom >= 0 && openFrom <= baseOffset;
-      const isAborted = aborted.some(
-        (each) => each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset < each.lastOffset,
-      );
-      const outcome = isOpen ? 'open' : isAborted ? 'abort' : 'commit';
+      const outcome = isOpen ? 'open' : isAmong(aborted, batch) ? 'abort' : 'commit';
       const expected = this.#outcomeOf(batch);
       if (outcome !== expected) fail(`wrong transaction: offset ${baseOffset} has ${outcome} instead of ${expected}`);
     }
@@ -228,14 +238,22 @@ export class ReplicaModel {
   }
 
   #outcomeOf(batch: ModelBatch): ModelBatch['kind'] | 'open' {
-    return (
-      this.batches.find(({ kind, baseOffset }) => kind !== 'plain' && baseOffset > batch.baseOffset)?.kind ?? 'open'
-    );
+    return this.#markerOf(batch)?.kind ?? 'open';
+  }
+
+  #markerOf(batch: ModelBatch): ModelBatch | undefined {
+    return this.batches.find(({ kind, baseOffset }) => kind !== 'plain' && baseOffset > batch.baseOffset);
   }
 
   get #hasOpenTransaction(): boolean {
     return this.batches.findLast(({ kind }) => kind !== 'plain')?.kind === 'transactional';
   }
+}
+
+function isAmong(aborted: readonly AbortedTransaction[], { producerId, baseOffset }: ModelBatch): boolean {
+  return aborted.some(
+    (each) => each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset < each.lastOffset,
+  );
 }
 
 /** Whether compaction can have turned `batch` into `found`. */

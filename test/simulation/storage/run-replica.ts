@@ -19,7 +19,7 @@ import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { World } from '../world.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
 import { batchEnds } from './damage.ts';
-import { baseOffsetOf, changeStopped, segmentPaths } from './replica-changes.ts';
+import { baseOffsetOf, changeStopped, hasSnapshot, segmentPaths } from './replica-changes.ts';
 import { BATCH_INTERVAL_MS, type DamagedRange, ReplicaModel } from './replica-model.ts';
 import { LOG_DIRS } from './workload.ts';
 
@@ -63,6 +63,8 @@ class Replica extends World {
   #damaged: DamagedRange | undefined;
   /** Repeats an interrupted reset, as the leader would demand. Until then, the log may have any suffix of its batches. */
   #reset: (() => Promise<void>) | undefined;
+  /** Whether every segment had its producer snapshot when that reset began. */
+  #hadSnapshots = false;
   checks = 0;
 
   constructor(seed: number) {
@@ -103,6 +105,7 @@ class Replica extends World {
     if (losesPower) {
       machine.losePower();
       this.#model.writtenTo = this.#model.flushedTo;
+      this.#hadSnapshots = false;
     } else machine.kill();
     const keptWrites = isGraceful || (!losesPower && this.#fault === 'crash');
     this.#isSound &&= keptWrites;
@@ -153,6 +156,8 @@ class Replica extends World {
         Object.assign(this.#model, { exportedStart: 0, mayHaveOldCopy: true });
       },
     });
+    // Another leader may let the replica continue from what an interrupted reset has left.
+    if (this.#reset !== undefined && this.#hadSnapshots) await this.#model.checkAborts(this.#log);
     await this.#reset?.();
     await this.#check();
     if (this.#model.hasTornTimeIndexes) await this.#expireByTime();
@@ -374,6 +379,10 @@ class Replica extends World {
     const model = this.#model;
     const isRemote = this.#config.tiering !== null && this.#damaged === undefined && this.chance(0.5);
     while (isRemote && model.end < offset) model.next();
+    const { disk } = this.#machine;
+    const isAlone = !model.mayHaveOldCopy && this.#logs.futures.get(PLACE) === undefined;
+    const paths = segmentPaths(disk, this.#log.directory);
+    this.#hadSnapshots = isRemote && isAlone && paths.every((path) => !baseOffsetOf(path) || hasSnapshot(disk, path));
     this.#reset = async () => {
       const start = this.#model.mostStart;
       await this.#onLog((log) => (isRemote ? this.#skipTiered(log, start) : log.truncateFullyAndStartAt(offset)));
