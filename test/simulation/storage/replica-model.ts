@@ -62,6 +62,8 @@ export class ReplicaModel {
   #truncated: ModelBatch[] = [];
   readonly #endedEpochs = new Set<number>();
   #counter = 0;
+  /** No transaction begins until the counter has passed this, so that compaction can catch up with the last one. */
+  #quietUntil = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -84,14 +86,16 @@ export class ReplicaModel {
     const kinds = !this.#hasOpenTransaction
       ? (['plain', 'plain', 'transactional'] as const)
       : (['plain', 'commit', 'abort'] as const);
-    const kind = world.pick(kinds)!;
+    const kind = id < this.#quietUntil ? 'plain' : world.pick(kinds)!;
     const isMarker = kind === 'commit' || kind === 'abort';
+    if (isMarker && this.wasCompacted && world.chance(0.2)) this.#quietUntil = id + 50;
     // One producer runs all transactions, so a lost marker joins two of them.
     const producerId = kind === 'plain' ? id : 0;
     const hasSharedKey = world.chance(0.6);
     // Batches are far apart, so that retention can fall between two of them, but too young for their producers to expire.
     const timestamp = world.time.now() - 12 * 3_600_000 + (id - backdated) * BATCH_INTERVAL_MS;
-    const header = { baseOffset, partitionLeaderEpoch: epoch, producerId, producerEpoch: 0 };
+    // As in transaction version 2, a marker bumps the epoch. Compaction then keeps no trace of the batch before it.
+    const header = { baseOffset, partitionLeaderEpoch: epoch, producerId, producerEpoch: kind === 'plain' ? 0 : id };
     const contents = Array.from({ length: isMarker ? 1 : world.count(1, 3) }, (_, at) => ({
       timestamp,
       key: Buffer.from(hasSharedKey ? 'shared' : `${id}.${at}`),

@@ -73,7 +73,7 @@ class Replica extends World {
     this.#config = {
       ...defaultLogConfig,
       ...{ segmentBytes: 500, indexIntervalBytes: 100, fileDeleteDelayMs: 100, minCleanableDirtyRatio: 0.01 },
-      ...{ retentionMs: -1, retentionBytes: 2500, preallocate: this.chance(0.2) },
+      ...{ retentionMs: -1, retentionBytes: 2500, deleteRetentionMs: 0, preallocate: this.chance(0.2) },
       ...(this.chance(0.2) && { flushMessages: 1 }),
       ...(seed % 3 === 2 && { tiering: { ...TIERING, localRetentionBytes: this.pick([1, 1500])! } }),
     };
