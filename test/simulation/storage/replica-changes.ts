@@ -38,7 +38,7 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
     if (world.chance(0.15)) await flipRedundant(stopped);
     const hasManifest = !world.chance(lostManifests);
     if (!hasManifest) await loseManifest(stopped);
-    else if (replica.isGraceful && world.chance(0.5)) await spoilAborts(stopped);
+    else if (world.chance(0.5)) await spoilAborts(stopped);
     if (world.chance(0.4)) await tearDerived(stopped);
     if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
     else if (world.chance(0.3)) await leaveCopy(stopped);
@@ -86,7 +86,8 @@ async function tearDerived(replica: StoppedReplica): Promise<void> {
 
 async function spoilAborts(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory } = replica;
-  const name = world.pick(namesIn(replica, /\.txnindex$/));
+  const isListed = (name: string): boolean => replica.isGraceful || isListedAsFlushed(replica, baseOffsetOf(name));
+  const name = world.pick(namesIn(replica, /\.txnindex$/).filter(isListed));
   if (name === undefined) return;
   world.tell(`spoil ${directory}/${name}`);
   await spoilTransactionIndex(disk, `${directory}/${name}`, world.chance(0.5));
