@@ -114,6 +114,9 @@ async function loseManifest(replica: StoppedReplica): Promise<void> {
     const path = `${directory}/${name}`;
     await (world.chance(0.8) ? disk.remove(path) : disk.writeFile(path, 'corrupt', { sync: true }));
   }
+  // Without the first index, startup validates the whole log against those files.
+  const [index] = namesIn(replica, /\.index$/);
+  if (index !== undefined && world.chance(0.3)) await disk.remove(`${directory}/${index}`);
 }
 
 /** Copies the log to where an earlier move could have left it. */

@@ -27,6 +27,7 @@ const PLACE = { topic: 'replica', partition: 0 };
 const LIVES = 40;
 const SOON_MS = 20_000;
 const NEVER_MS = 1e9;
+const STALL_MS = 100;
 /** A byte each of a batch's length, magic, attributes and producer ID. */
 const HEADER_BYTES = [10, 16, 22, 50];
 const CLEANER = {
@@ -58,6 +59,8 @@ class Replica extends World {
   #assigned: string | undefined;
   #fault: 'crash' | 'error' | undefined;
   #mayFault = true;
+  /** Whether snapshot writes and segment removals are slow, so that other work overtakes them. */
+  #isStalling = false;
   /** Whether the last process has passed its check, and has ended without losing writes. */
   #isSound = false;
   #damaged: DamagedRange | undefined;
@@ -80,14 +83,27 @@ class Replica extends World {
     this.#machine = this.add('node1', async (ports) => {
       this.#ports = ports;
     });
-    this.#machine.disk.onOperation = (operation, path) => this.#mayStrike(operation, path);
+    const { disk } = this.#machine;
+    disk.onOperation = (operation, path) => this.#mayStrike(operation, path);
+    const [rename, writeFile] = [disk.rename.bind(disk), disk.writeFile.bind(disk)] as const;
+    disk.rename = async (from, to) => {
+      if (this.#isStalling && to.endsWith('.log.deleted')) await this.#sleep(STALL_MS);
+      // Abort a compaction between two of its swaps.
+      const isCompacting = this.#isSound && this.#model.isCompacted && from.endsWith('.log.swap');
+      if (isCompacting && this.chance(0.2)) this.#changePolicy();
+      await rename(from, to);
+    };
+    disk.writeFile = async (path, ...rest) => {
+      if (this.#isStalling && path.endsWith('.snapshot')) await this.#sleep(STALL_MS);
+      await writeFile(path, ...rest);
+    };
   }
 
   /** Runs one process from its startup to a crash or a graceful shutdown, and then changes some of its files. */
   async live(): Promise<void> {
     const machine = this.#machine;
     this.#fault = undefined;
-    this.#isSound = false;
+    this.#isSound = this.#isStalling = false;
     this.start(machine);
     let isOver = false;
     const end = (failure?: unknown): void => {
@@ -436,11 +452,20 @@ class Replica extends World {
   async #expire(): Promise<void> {
     if (this.#model.isCompacted || this.#config.tiering !== null) return;
     const log = this.#log;
-    log.updateConfig({ ...this.#currentConfig, retentionBytes: this.pick([0, 300])! });
+    log.updateConfig({ ...this.#currentConfig, retentionBytes: this.pick([0, 1, 300])! });
+    this.#isStalling = this.chance(0.5);
     await this.#append();
-    await this.#cleanUp(this.#model.end);
+    await Promise.all([this.#cleanUp(this.#model.end), this.#isStalling ? this.#overtake() : undefined]);
+    this.#isStalling = false;
     log.updateConfig(this.#currentConfig);
     await this.#logs.checkpointOffsets();
+  }
+
+  /** Flushes while other work is stalled, and may crash before that work resumes. */
+  async #overtake(): Promise<void> {
+    await this.#sleep(this.between([0, STALL_MS]));
+    await this.#flush();
+    if (this.#mayFault && this.chance(0.3)) this.#fault ??= 'crash';
   }
 
   /** Lets the oldest batches expire one by one. Retention must keep the next one each time. */
