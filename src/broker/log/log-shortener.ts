@@ -247,7 +247,7 @@ export class LogShortener {
     await log.saveManifest(deletable);
     await log.holes.startAt(log.logStartOffset);
     await log.removeSegments(deletable);
-    await log.removeSnapshots((at) => at <= lastOffset);
+    await log.removeSnapshots((at) => at < keptOffset);
     const { logStartOffset, localStartOffset } = log;
     const { retentionMs, retentionBytes } = limits;
     const fromOffset = deletable[0]!.baseOffset;

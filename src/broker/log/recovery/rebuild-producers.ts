@@ -26,7 +26,9 @@ export interface RebuildOptions {
 /** Rebuilds the producer state up to `offset`. Removes unreadable snapshots. */
 export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   const { producers, storage, segments, snapshots, logStartOffset, offset, localStart, nowMs, logger } = options;
-  const usable = [...snapshots].filter((at) => at <= offset && at > logStartOffset).sort((a, b) => b - a);
+  const [first] = segments.first()!;
+  // The batches between an earlier snapshot and the first local segment cannot be replayed.
+  const usable = [...snapshots].filter((at) => at <= offset && at > logStartOffset && at >= first).sort((a, b) => b - a);
   let from: number | undefined;
   for (const at of usable) {
     const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
@@ -46,7 +48,6 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   }
   if (from === undefined) {
     // Kafka skips the replay after a clean shutdown, which forgets open transactions if the snapshot was lost.
-    const [first] = segments.first()!;
     const open =
       first > logStartOffset && first === localStart?.localStartOffset ? localStart.openTransactions : undefined;
     producers.reset(logStartOffset, open === undefined ? [] : decodeProducerSnapshot(Buffer.from(open, 'base64')));
