@@ -149,8 +149,7 @@ class LogLoader {
       // A clean shutdown checkpoints the log end offset as the recovery point. A mismatch may be a corrupt base offset.
       // It may also mean that the log was not open at that shutdown, so that its index files may be stale.
       if (cleanEnd !== undefined && cleanEnd === (this.#options.recoveryPoint ?? cleanEnd)) {
-        logEndOffset = cleanEnd;
-        await this.#loadProducers(logEndOffset);
+        logEndOffset = (await this.#loadProducers(cleanEnd)) ? cleanEnd : await this.#recover(0);
       } else if (cleanEnd !== undefined) {
         // Only the last segment is in doubt. Recovering the others would mistake a gap between them for damage.
         logEndOffset = await this.#recover(this.#segments.last()![0]);
@@ -372,10 +371,8 @@ class LogLoader {
   /** The first offset of the transactions that are open at `offset`, or `offset` if there are none. */
   async #undecidedAt(offset: number): Promise<number> {
     const producers = new ProducerState(this.#options.topicPartition);
-    await this.#loadProducers(offset, producers).catch((error: unknown) => {
-      // Further corruption before the hole stops readers by itself.
-      if (!(error instanceof KafkaError)) throw error;
-    });
+    // After further corruption, any transaction may be open.
+    if (!(await this.#loadProducers(offset, producers))) return Math.min(this.#start, offset);
     const firsts = Array.from(producers.entries(), (entry) => entry.currentTransactionFirstOffset);
     return firsts.reduce((least, first) => (first < 0 ? least : Math.min(least, first)), offset);
   }
@@ -551,7 +548,8 @@ class LogLoader {
     if (totalBytes > 0) {
       this.#logger.debug({ recoveryPoint, segments: unflushed.length, bytes: totalBytes }, 'checking the log');
     }
-    await this.#loadProducers(firstBase);
+    // Starting at the first segment needs no replay.
+    if (!(await this.#loadProducers(firstBase)) && from > 0) return this.#recover(0);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
@@ -666,21 +664,31 @@ class LogLoader {
     );
   }
 
-  /** Loads the producer state at `offset` from the latest valid snapshot and the batches after it. */
-  async #loadProducers(offset: number, producers = this.#producers): Promise<void> {
+  /**
+   * Loads the producer state at `offset` from the latest valid snapshot and the batches after it. Returns false if one of
+   * those batches is invalid, which leaves the state incomplete.
+   */
+  async #loadProducers(offset: number, producers = this.#producers): Promise<boolean> {
     const { producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
-    await rebuildProducers({
-      producers,
-      storage: this.#storage,
-      segments: this.#segments,
-      snapshots: this.#snapshots,
-      logStartOffset: this.#start,
-      offset,
-      localStart: this.#manifest?.facts,
-      nowMs: expiryNow(this.#options),
-      producerIdExpirationMs,
-      logger: this.#logger,
-    });
+    try {
+      await rebuildProducers({
+        producers,
+        storage: this.#storage,
+        segments: this.#segments,
+        snapshots: this.#snapshots,
+        logStartOffset: this.#start,
+        offset,
+        localStart: this.#manifest?.facts,
+        nowMs: expiryNow(this.#options),
+        producerIdExpirationMs,
+        logger: this.#logger,
+      });
+      return true;
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      this.#logger.warn({ err: error }, 'found an invalid batch while rebuilding the producer state');
+      return false;
+    }
   }
 
   /** Removes the segments past the log end offset, saving their records to `.truncated` files. */

@@ -130,8 +130,14 @@ export class LogShortener {
         this.#nextStart = start;
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
-        await cut();
-        await this.#endAt(offset);
+        try {
+          await cut();
+          await this.#endAt(offset);
+        } catch (cause) {
+          if (!(cause instanceof KafkaError)) throw cause;
+          // A `KafkaError` would leave the log online with a half-built producer state. Startup validates this segment.
+          throw new Error(`${cause.message}; restart the broker to recover the log`, { cause });
+        }
         await log.holes.truncateTo(target.lastSegmentOffset === undefined ? 0 : offset);
       });
       await log.saveStart();

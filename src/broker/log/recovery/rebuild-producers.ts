@@ -1,6 +1,8 @@
 /** Rebuilds the producer state of a log from its snapshots and batches. */
+import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { batchFault } from '../appends/batch-fault.ts';
 import { isExpired } from '../appends/producer-entry.ts';
 import { decodeProducerSnapshot } from '../appends/producer-snapshot.ts';
 import type { ProducerState } from '../appends/producer-state.ts';
@@ -23,7 +25,10 @@ export interface RebuildOptions {
   readonly logger: Logger;
 }
 
-/** Rebuilds the producer state up to `offset`. Removes unreadable snapshots. */
+/**
+ * Rebuilds the producer state up to `offset`. Removes unreadable snapshots.
+ * @throws CORRUPT_MESSAGE if a batch after the last snapshot is invalid; the state is then incomplete
+ */
 export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   const { producers, storage, segments, snapshots, logStartOffset, offset, localStart, nowMs, logger } = options;
   const [first] = segments.first()!;
@@ -56,9 +61,16 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   if (from < offset) {
     const firstBase = segments.floor(from)?.[0];
     for (const segment of [...segments.values(firstBase, offset)]) {
-      const position = from > segment.baseOffset ? await segment.positionOf(from) : 0;
-      for await (const located of segment.scan(position)) {
-        for (const { batch } of located) {
+      let nextOffset = segment.baseOffset;
+      for await (const located of segment.scanToEnd(from > nextOffset ? await segment.startFor(from) : 0)) {
+        for (const { batch, position } of located) {
+          // Corruption is unlikely to set all bits of a producer ID, so such a batch has no producer either way.
+          const fault = batchFault(batch, nextOffset, segment.baseOffset, batch.producerId === -1 || batch.isValid());
+          if (fault !== undefined) {
+            const where = `byte ${position} of ${segment.path('.log')}`;
+            throw new KafkaError('CORRUPT_MESSAGE', `the batch at ${where} has ${fault}`);
+          }
+          ({ nextOffset } = batch);
           if (batch.lastOffset >= from && batch.baseOffset < offset) producers.apply(batch);
         }
       }

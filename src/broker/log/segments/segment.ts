@@ -290,6 +290,18 @@ export class Segment {
     return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
   }
 
+  /** Like `scan`, but throws CORRUPT_MESSAGE if a batch extends past the end, which would hide all later batches. */
+  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
+    const size = this.#sizeInBytes;
+    let end = position;
+    for await (const located of this.scan(position)) {
+      const last = located.at(-1)!;
+      end = last.position + last.batch.sizeInBytes;
+      yield located;
+    }
+    if (end < size) throw this.#beyondEnd(size);
+  }
+
   /**
    * The position from which to scan for `offset`, no higher than `limit`. Index entries are verified against the log,
    * because the index has no checksum and a corrupt entry would hide valid records.
@@ -316,7 +328,7 @@ export class Segment {
 
   /** The position of the first batch that ends at or above `offset`; the segment's size if there is none. */
   async positionOf(offset: number): Promise<number> {
-    for await (const located of this.scan(await this.startFor(offset))) {
+    for await (const located of this.scanToEnd(await this.startFor(offset))) {
       const found = located.find(({ batch }) => batch.lastOffset >= offset);
       if (found !== undefined) return found.position;
     }
@@ -409,7 +421,12 @@ export class Segment {
     this.#lastIndexedPosition = offsets.lastPosition;
     this.#largest = times.last();
     if (position === 0) this.#firstTimestamp = undefined;
-    this.#largest = await largestTimestampIn(this.scan(await this.startFor(this.#largest.offset)), this.#largest);
+    this.#largest = await this.#largestSince(this.#largest);
+  }
+
+  /** The highest timestamp among a time index entry and the batches after it. */
+  async #largestSince(entry: TimestampOffset): Promise<TimestampOffset> {
+    return largestTimestampIn(this.scanToEnd(await this.startFor(entry.offset)), entry);
   }
 
   async truncateAt(position: number): Promise<void> {
