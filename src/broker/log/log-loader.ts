@@ -11,7 +11,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { formatEpochs, parseEpochs } from './directories/checkpoint-file.ts';
-import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, segmentFileName } from './directories/file-names.ts';
+import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
 import { isLogFile } from './directories/log-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
@@ -513,6 +513,15 @@ class LogLoader {
     return Math.min(this.#recoveryPoint, flushedBytes === 0 ? last : (this.#segments.higher(last)?.[0] ?? last));
   }
 
+  /**
+   * Whether the log may have a hole whose records remote storage will serve again. Only the snapshots after it show what
+   * those records did to the producer state.
+   */
+  get #mayHaveCopiedHole(): boolean {
+    if (this.#options.config.tiering === null) return false;
+    return this.#hasLostRecords || this.#names.some((name) => offsetOfKept(name, '.damaged') !== undefined);
+  }
+
   #isFlushed(offset: number): boolean {
     const { keptWrites, wasCleanlyClosed } = this.#options;
     return (
@@ -570,6 +579,9 @@ class LogLoader {
           break;
         }
         await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
+      }
+      if (this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
+        await this.#loadProducers(segment.baseOffset);
       }
       this.#producers.advanceTo(segment.baseOffset);
       const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);
