@@ -87,7 +87,6 @@ export class LogShortener {
     const start = Math.min(logStartOffset, offset);
     this.#logRestart(offset);
     await this.#truncate({ offset, start }, async () => {
-      await log.removeSnapshots(() => true);
       await fs.writeFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot, { sync: true });
       log.snapshots.add(offset);
       const removed = log.removeAllRecords(offset);
@@ -95,6 +94,8 @@ export class LogShortener {
       for (const { epoch, startOffset } of epochs) log.epochs.assign(epoch, startOffset);
       log.epochs.truncateFromStart(log.logStartOffset);
       await removed;
+      // Until now, a crash could have left old segments, which need their snapshots.
+      await log.removeSnapshots((at) => at !== offset);
     });
     await log.activate();
     if (await this.noteLocalStart()) await log.saveManifest();
