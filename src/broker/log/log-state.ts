@@ -473,6 +473,10 @@ export class LogState {
    * one (see `completeSwap`).
    */
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
+    // An earlier snapshot may have an open transaction whose marker this swap removes.
+    const [first] = this.#segments.first()!;
+    const [end] = this.#segments.higher(old.at(-1)!.baseOffset)!;
+    await this.removeSnapshots((at) => at > first && at < end);
     await cleaned.changeSuffix('.swap');
     // From here on, recovery completes the swap, so the manifest can list the new segment in place of the old ones.
     await this.storage.fs.syncDirectory(this.storage.directory);
@@ -484,9 +488,6 @@ export class LogState {
     await this.#deleteLater(old);
     await cleaned.changeSuffix('');
     await this.storage.fs.syncDirectory(this.storage.directory);
-    const merged = new Set(old.map(({ baseOffset }) => baseOffset));
-    merged.delete(cleaned.baseOffset);
-    await this.removeSnapshots((at) => merged.has(at));
   }
 
   /**
