@@ -139,7 +139,13 @@ export class Segment {
       this.#isPreallocated = true;
     });
     if (this.#stagedBytes > 0) {
-      await this.largestTimestamp();
+      // The time index may have lost its last entries. Once a new one follows, nothing would show that.
+      const indexed = await this.largestTimestamp();
+      this.#largest = await this.#largestSince(indexed).catch((error: unknown) => {
+        // A corrupt batch does not prevent appends.
+        if (!(error instanceof KafkaError)) throw error;
+        return indexed;
+      });
       await this.firstBatchTimestamp();
     }
     const { offsets } = await this.#index.activate();
