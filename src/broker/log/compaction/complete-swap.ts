@@ -10,6 +10,7 @@ import { isLogFile, isSegmentFile } from '../directories/log-files.ts';
 import type { Manifest } from '../recovery/manifest.ts';
 import { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
+import { TransactionIndex } from '../segments/transaction-index.ts';
 
 const REMOVED_SUFFIXES = ['.deleted', '.cleaned', '.tmp'];
 const SWAP = '.swap';
@@ -73,7 +74,8 @@ async function listSwaps(
     const nextOffset = await segment.nextOffset();
     to = Math.max(to, nextOffset);
     await segment.close();
-    await manifest?.replace(baseOffset, nextOffset, size);
+    const aborts = storage.fs.startup.readFile(segment.path('.txnindex'));
+    await manifest?.replace(baseOffset, nextOffset, size, new TransactionIndex(aborts ?? undefined).checksum);
   }
   return [from, to];
 }

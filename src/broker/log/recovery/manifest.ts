@@ -116,12 +116,14 @@ export class Manifest {
   }
 
   /** Lists a compacted segment in place of the segments from `from` up to `to`. */
-  async replace(from: number, to: number, sizeInBytes: number): Promise<void> {
+  async replace(from: number, to: number, sizeInBytes: number, transactionChecksum?: number): Promise<void> {
     const facts = this.#facts;
     if (facts === undefined || this.#isOutdated) return;
+    const listed: LogFacts['segments'][number] =
+      transactionChecksum === undefined ? [from, sizeInBytes] : [from, sizeInBytes, transactionChecksum];
     const segments: LogFacts['segments'] = [
       ...facts.segments.filter(([offset]) => offset < from),
-      ...(sizeInBytes === 0 ? [] : [[from, sizeInBytes] as const]),
+      ...(sizeInBytes === 0 ? [] : [listed]),
       ...facts.segments.filter(([offset]) => offset > from && offset >= to),
     ];
     await this.writeOrWithdraw({ ...facts, segments });
