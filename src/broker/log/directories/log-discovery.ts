@@ -197,7 +197,7 @@ export class LogDiscovery {
    * Chooses between two logs for the same partition, without discarding any records. The log in the directory assigned
    * by the metadata is used, unless the other log contains all of its records and more. Duplicates can result from a
    * crash near the end of a move between directories, from a log directory that was temporarily missing, or from an old
-   * copy of a directory.
+   * copy of a directory. If neither is assigned, as after a reassignment, the one with the later leader epoch comes first.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { assignedDirectory } = this.#options;
@@ -211,8 +211,7 @@ export class LogDiscovery {
     if (leftover !== undefined && (leftover.log.topicId === ZERO_UUID || ![found, loaded].some(isAssigned))) {
       return this.#keepOnly(leftover === found ? loaded : found, leftover);
     }
-    const isOneTopic = loaded.log.topicId === topicId && assigned !== undefined;
-    if (!isOneTopic || (assigned !== loaded.home.id && assigned !== found.home.id)) {
+    if (loaded.log.topicId !== topicId) {
       await found.log.abandon();
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
@@ -220,7 +219,8 @@ export class LogDiscovery {
           'of them out of the log directories, and keep it until you know that the other one has all records',
       );
     }
-    const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
+    const isLater = (found.log.latestEpoch() ?? -1) > (loaded.log.latestEpoch() ?? -1);
+    const [named, other] = isAssigned(found) || (isLater && !isAssigned(loaded)) ? [found, loaded] : [loaded, found];
     // Use the other log if the assigned one is empty, stale or damaged, so that the other log's records are not lost.
     const mayLack = other.log.logEndOffset > named.log.logEndOffset || named.log.damagedFrom !== undefined;
     const isBehind = mayLack && !holdsAllOf(named.log, other.log) && holdsAllOf(other.log, named.log);
