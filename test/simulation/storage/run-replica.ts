@@ -306,6 +306,7 @@ class Replica extends World {
       [2, 'expire', () => this.#expire()],
       [1, 'idle', () => this.#sleep(this.between([0, 150]))],
       [1, 'truncate after bit rot', () => this.#truncateAfterRot()],
+      [1, 'compact after bit rot', () => this.#compactAfterRot()],
     ] as const;
     const [, name, run] = this.pick(
       operations.flatMap((each, at) =>
@@ -358,10 +359,21 @@ class Replica extends World {
     this.#model.endAt(offset);
   }
 
-  /** Truncates while the header of an earlier batch is corrupt. It is then repaired in place, as the scrub would do. */
   async #truncateAfterRot(): Promise<void> {
-    const { disk } = this.#machine;
     const offset = this.#someBoundary();
+    await this.#withRot(offset, () => this.#truncateTo(offset));
+    // A log that has refused the truncation, but stays online, must still be usable.
+    if (this.#fault === undefined) await this.#truncateTo(offset);
+  }
+
+  async #compactAfterRot(): Promise<void> {
+    const { isCompacted, end } = this.#model;
+    if (isCompacted) await this.#withRot(this.count(0, end), () => this.#cleanUp(end));
+  }
+
+  /** Runs `change` while the header of a batch shortly before `offset` is corrupt, and then repairs it in place. */
+  async #withRot(offset: number, change: () => Promise<void>): Promise<void> {
+    const { disk } = this.#machine;
     const path = segmentPaths(disk, this.#log.directory).findLast((each) => baseOffsetOf(each) < offset);
     if (path === undefined || this.#logs.futures.get(PLACE) !== undefined) return;
     const bytes = disk.startup.readFile(path)!;
@@ -370,24 +382,19 @@ class Replica extends World {
     if (batch === undefined) return;
     const at = batch.start + this.pick(HEADER_BYTES)!;
     const intact = bytes[at]!;
-    const write = async (byte: number): Promise<void> => {
-      const file = await disk.open(path);
-      await file.write([Buffer.of(byte)], at);
-      await file.sync();
-      await file.close();
-    };
     this.tell(`change byte ${at} of ${path}`);
     const mayFault = this.#mayFault;
     this.#mayFault = false;
-    await write(intact ^ 0x10);
-    await this.#truncateTo(offset).catch((failure: unknown) => {
+    const file = await disk.open(path);
+    await file.write([Buffer.of(intact ^ 0x10)], at);
+    await change().catch((failure: unknown) => {
       if (!(failure instanceof KafkaError)) throw failure;
-      // A log that stays online must be usable. One that goes offline needs a restart.
-      if (this.#log.isOffline) this.#fault = 'error';
     });
-    await write(intact);
+    await file.write([Buffer.of(intact)], at);
+    await file.sync();
+    await file.close();
     this.#mayFault = mayFault;
-    if (this.#fault === undefined) await this.#truncateTo(offset);
+    if (this.#log.isOffline) this.#fault = 'error';
   }
 
   /** Skips to `offset`, because the leader has deleted the earlier records or has them in remote storage only. */

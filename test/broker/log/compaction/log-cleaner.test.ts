@@ -264,6 +264,18 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
+  it('keeps the batches after one whose length exceeds its segment', async () => {
+    const { open, fs } = bench({ segmentBytes: 160 });
+    const logs = await open();
+    await write(await logs.getOrCreate(ORDERS, TOPIC_ID), ['a', '1'], ['b', '2'], ['c', '3']);
+    const path = '/data/orders-0/00000000000000000000.log';
+    await (await fs.open(path)).write([Buffer.of(0x10)], 10);
+    const corrupt = await fs.readFile(path);
+    await logs.compact();
+    expect(await fs.readFile(path)).toEqual(corrupt);
+    await logs.close();
+  });
+
   it("retries a log that was marked as uncleanable after that log's config changes", async () => {
     const { open } = bench();
     const logs = await open();
