@@ -265,7 +265,8 @@ class Cleaning {
       const room = await settled(this.#toJob.room(Math.min(this.#chunkBytes, end - at)));
       this.#check();
       const bytes = await segment.readInto(room, at);
-      if (bytes === 0) return;
+      // A truncation may have shortened the file, which must not be reported as corruption.
+      if (bytes === 0) return this.#check();
       this.#toJob.commit(bytes);
       at += bytes;
       this.#readBytes += bytes;

@@ -118,6 +118,10 @@ class CompactionSteps {
   }
 
   *#handleCommand(command: CompactionCommand): Steps<void> {
+    // Dropping the rest of a segment would remove all the valid batches after a corrupt length.
+    if (this.#filtering !== undefined && !this.#cut.isEmpty) {
+      throw new KafkaError('CORRUPT_MESSAGE', 'a batch extends past the end of its segment');
+    }
     this.#cut.clear();
     switch (command.type) {
       case 'indexed-to':
@@ -182,6 +186,10 @@ class CutBatches {
   #bytes = Buffer.alloc(0);
   #start = 0;
   #end = 0;
+
+  get isEmpty(): boolean {
+    return this.#start === this.#end;
+  }
 
   add(bytes: Buffer): void {
     const rest = this.#end - this.#start;
