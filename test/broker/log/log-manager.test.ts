@@ -204,7 +204,9 @@ describe('LogManager', () => {
     { what: 'identical', one: [], two: [], serves: '/one', left: /-delete$/ },
     { what: 'one has extra records', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
     { what: 'diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
-  ])('loses no records if a partition has a log in two directories ($what)', async ({ one, two, serves, left }) => {
+    { what: 'neither is assigned', one: ['c'], two: ['b'], serves: '/two', left: /-stray$/, assigned: '/lost' },
+  ])('loses no records if a partition has a log in two directories ($what)', async (each) => {
+    const { one, two, serves, left, assigned = '/one' } = each;
     const dirs = ['/one', '/two'];
     const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
     const logs = await open();
@@ -219,7 +221,7 @@ describe('LogManager', () => {
       for (const value of values) await append(alone.get(ORDERS)!, batch([value]), 'client', epoch + 1);
       await alone.close();
     }
-    const both = await open({ topicName: () => 'orders', assignedDirectory: () => '/one' });
+    const both = await open({ topicName: () => 'orders', assignedDirectory: () => assigned });
     expect(both.get(ORDERS)?.directory).toBe(`${serves}/orders-0`);
     await both.close();
     const found = await Promise.all(dirs.map((dir) => names(fs, dir)));

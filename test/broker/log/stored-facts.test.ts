@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { dataSafetyFindings } from '../../../src/broker/health/data-safety.ts';
+import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
 import { appendCopied } from '../../../src/broker/log/directories/log-copy.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
@@ -245,12 +246,32 @@ describe('an open transaction', () => {
     expect((await open()).get(ORDERS)!.producers.transactionFirstOffset(7)).toBe(6);
   });
 
+  it.each([
+    ['length', 10],
+    ['magic', 16],
+    ['producer ID', 50],
+  ])('with a corrupt %s takes the log offline in a truncation, and is a hole after a restart', async (_, at) => {
+    const { fs, logs, log, open } = await threeSegments();
+    log.updateConfig({ ...log.config, segmentBytes: SIZE * 2, indexIntervalBytes: 0 });
+    await begin(log);
+    log.updateConfig({ ...log.config, segmentBytes: 1000 });
+    for (const value of values('w', 3)) await append(log, batch([value]));
+    await log.flush();
+    await (await fs.open(segment(6))).write([Buffer.of(0x10)], at);
+    await expect(log.truncateTo(9)).rejects.toThrow('restart the broker');
+    expect(log.isOffline).toBe(true);
+    await logs.close();
+    expect((await open()).get(ORDERS)).toMatchObject({ damagedFrom: 6, logEndOffset: 9 });
+  });
+
   it('whose records are only in remote storage stays aborted if the producer snapshot is lost', async () => {
     const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: 1, copyLagMs: 0, copyLagBytes: 0 };
     const { fs, logs, log, open } = await threeSegments();
     log.updateConfig({ ...log.config, segmentBytes: 100, tiering });
     await begin(log);
     await append(log, marker('abort', 7), 'coordinator');
+    // As a graceful shutdown before the transaction would have left it.
+    await fs.writeFile(segment(5).replace('.log', '.snapshot'), encodeProducerSnapshot([]));
     log.updateHighWatermark(7);
     // The log runs without remote storage, so this stands in for it with only the method that is called.
     log.tiered.remote = { copiedUntil: () => 7 } as unknown as RemotePart;
