@@ -514,7 +514,7 @@ class LogLoader {
   }
 
   /**
-   * Whether the log may have a hole whose records remote storage will serve again. Only the snapshots after it show what
+   * Whether the log may have a hole whose records remote storage will serve again. Only the later snapshots show what
    * those records did to the producer state.
    */
   get #mayHaveCopiedHole(): boolean {
@@ -677,8 +677,8 @@ class LogLoader {
   }
 
   /**
-   * Loads the producer state at `offset` from the latest valid snapshot and the batches after it. Returns false if one of
-   * those batches is invalid, which leaves the state incomplete.
+   * Loads the producer state at `offset` from the latest valid snapshot and the batches after it. Returns false if one
+   * of those batches is invalid, which leaves the state incomplete.
    */
   async #loadProducers(offset: number, producers = this.#producers): Promise<boolean> {
     const { producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;

@@ -172,7 +172,8 @@ export class ReplicaModel {
     for (const batch of this.batches) {
       if (batch.kind !== 'transactional' || batch.baseOffset < this.mostStart) continue;
       const marker = this.#markerOf(batch);
-      if (marker?.kind !== 'abort' || marker.baseOffset < localStartOffset || marker.baseOffset >= logEndOffset) continue;
+      if (marker?.kind !== 'abort' || marker.baseOffset < localStartOffset || marker.baseOffset >= logEndOffset)
+        continue;
       if (!isAmong(aborted, batch)) throw new Violation(`the aborted offset ${batch.baseOffset} is visible`);
     }
   }

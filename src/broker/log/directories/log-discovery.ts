@@ -197,7 +197,7 @@ export class LogDiscovery {
    * Chooses between two logs for the same partition, without discarding any records. The log in the directory assigned
    * by the metadata is used, unless the other log contains all of its records and more. Duplicates can result from a
    * crash near the end of a move between directories, from a log directory that was temporarily missing, or from an old
-   * copy of a directory. If neither is assigned, as after a reassignment, the one with the later leader epoch comes first.
+   * copy of a directory. If neither is assigned, as after a reassignment, the later leader epoch decides.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { assignedDirectory } = this.#options;

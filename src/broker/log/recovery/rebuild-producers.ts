@@ -33,7 +33,9 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   const { producers, storage, segments, snapshots, logStartOffset, offset, localStart, nowMs, logger } = options;
   const [first] = segments.first()!;
   // The batches between an earlier snapshot and the first local segment cannot be replayed.
-  const usable = [...snapshots].filter((at) => at <= offset && at > logStartOffset && at >= first).sort((a, b) => b - a);
+  const usable = [...snapshots]
+    .filter((at) => at <= offset && at > logStartOffset && at >= first)
+    .sort((a, b) => b - a);
   let from: number | undefined;
   for (const at of usable) {
     const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
