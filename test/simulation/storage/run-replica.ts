@@ -28,8 +28,8 @@ const LIVES = 40;
 const SOON_MS = 20_000;
 const NEVER_MS = 1e9;
 const STALL_MS = 100;
-/** A byte each of a batch's length, magic, attributes and producer ID. */
-const HEADER_BYTES = [10, 16, 22, 50];
+/** Flips for a batch's length, magic, attributes and producer ID. The last two turn its magic into a legacy one. */
+const HEADER_FLIPS = [...[10, 16, 22, 50].map((at) => ({ at, bits: 0x10 })), { at: 16, bits: 2 }, { at: 16, bits: 3 }];
 const CLEANER = {
   ...defaultCleanerConfig,
   backoffMs: NEVER_MS,
@@ -368,29 +368,39 @@ class Replica extends World {
 
   async #compactAfterRot(): Promise<void> {
     const { isCompacted, end } = this.#model;
-    if (isCompacted) await this.#withRot(this.count(0, end), () => this.#cleanUp(end));
+    if (isCompacted) await this.#withRot(this.count(0, end), () => this.#cleanUp(end), this.chance(0.3));
   }
 
-  /** Runs `change` while the header of a batch shortly before `offset` is corrupt, and then repairs it in place. */
-  async #withRot(offset: number, change: () => Promise<void>): Promise<void> {
+  /**
+   * Runs `change` while the header of a batch shortly before `offset` is corrupt, and then repairs it in place.
+   * @param isCut whether the file ends before that batch instead
+   */
+  async #withRot(offset: number, change: () => Promise<void>, isCut = false): Promise<void> {
     const { disk } = this.#machine;
     const path = segmentPaths(disk, this.#log.directory).findLast((each) => baseOffsetOf(each) < offset);
     if (path === undefined || this.#logs.futures.get(PLACE) !== undefined) return;
     const bytes = disk.startup.readFile(path)!;
     const stored = [...batches(bytes.subarray(0, batchEnds(bytes).at(-1) ?? 0))];
-    const batch = this.pick(stored.filter(({ nextOffset }) => nextOffset <= offset));
+    const earlier = stored.filter(({ nextOffset }) => nextOffset <= offset);
+    const batch = this.pick(earlier);
     if (batch === undefined) return;
-    const at = batch.start + this.pick(HEADER_BYTES)!;
-    const intact = bytes[at]!;
-    this.tell(`change byte ${at} of ${path}`);
+    const { start } = batch;
+    const intact = bytes.subarray(start, isCut ? bytes.length : start + batch.sizeInBytes);
+    const rotten = Buffer.from(intact);
+    const next = earlier[earlier.indexOf(batch) + 1];
+    const { at, bits } = this.pick(HEADER_FLIPS)!;
+    // A length that ends at a later batch boundary hides the batches in between.
+    if (next !== undefined && this.chance(0.2)) rotten.writeInt32BE(rotten.readInt32BE(8) + next.sizeInBytes, 8);
+    else rotten[at]! ^= bits;
+    this.tell(`${isCut ? 'cut off' : 'change'} the batch at byte ${start} of ${path}`);
     const mayFault = this.#mayFault;
     this.#mayFault = false;
     const file = await disk.open(path);
-    await file.write([Buffer.of(intact ^ 0x10)], at);
+    await (isCut ? file.truncate(start) : file.write([rotten], start));
     await change().catch((failure: unknown) => {
       if (!(failure instanceof KafkaError)) throw failure;
     });
-    await file.write([Buffer.of(intact)], at);
+    await file.write([intact], start);
     await file.sync();
     await file.close();
     this.#mayFault = mayFault;

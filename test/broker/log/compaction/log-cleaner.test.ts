@@ -276,6 +276,16 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
+  it('does not replace a segment whose file was emptied, which would hide the loss', async () => {
+    const { open, fs, checkpoint } = bench();
+    const logs = await open();
+    await write(await logs.getOrCreate(ORDERS, TOPIC_ID), ['a', '1'], ['b', '2'], ['c', '3']);
+    await (await fs.open('/data/orders-0/00000000000000000000.log')).truncate(0);
+    await logs.compact();
+    expect(await checkpoint()).toBe('0\n1\norders 0 0\n');
+    await logs.close();
+  });
+
   it("retries a log that was marked as uncleanable after that log's config changes", async () => {
     const { open } = bench();
     const logs = await open();
