@@ -4,6 +4,7 @@
  * are processed by a job (`compaction-job.ts`), which runs on a worker thread if one is available and exchanges data
  * with the main thread through two shared-memory ring buffers. Equivalent to Kafka's `Cleaner`.
  */
+import { KafkaError } from '../../../../protocol/errors.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
 import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -265,8 +266,11 @@ class Cleaning {
       const room = await settled(this.#toJob.room(Math.min(this.#chunkBytes, end - at)));
       this.#check();
       const bytes = await segment.readInto(room, at);
-      // A truncation may have shortened the file, which must not be reported as corruption.
-      if (bytes === 0) return this.#check();
+      if (bytes === 0) {
+        // A truncation may have shortened the file, which must not be reported as corruption.
+        this.#check();
+        throw new KafkaError('CORRUPT_MESSAGE', `${segment.path('.log')} ends at byte ${at} instead of ${end}`);
+      }
       this.#toJob.commit(bytes);
       at += bytes;
       this.#readBytes += bytes;
