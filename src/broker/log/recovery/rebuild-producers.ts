@@ -66,8 +66,7 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
       let nextOffset = segment.baseOffset;
       for await (const located of segment.scanToEnd(from > nextOffset ? await segment.startFor(from) : 0)) {
         for (const { batch, position } of located) {
-          // Corruption is unlikely to set all bits of a producer ID, so such a batch has no producer either way.
-          const fault = batchFault(batch, nextOffset, segment.baseOffset, batch.producerId === -1 || batch.isValid());
+          const fault = batchFault(batch, nextOffset, segment.baseOffset);
           if (fault !== undefined) {
             const where = `byte ${position} of ${segment.path('.log')}`;
             throw new KafkaError('CORRUPT_MESSAGE', `the batch at ${where} has ${fault}`);
