@@ -284,6 +284,25 @@ describe('an open transaction', () => {
   });
 });
 
+it('bit rot after a hole does not keep read_committed consumers from the records before it', async () => {
+  const { fs, logs, log, open } = await threeSegments();
+  log.updateConfig({ ...log.config, segmentBytes: 1000 });
+  for (const value of values('w', 3)) await append(log, batch([value]));
+  await logs.close();
+  const corrupt = async (value: string): Promise<void> => {
+    const at = (await fs.readFile(segment(4))).lastIndexOf(value);
+    await (await fs.open(segment(4))).write([Buffer.from('x')], at);
+  };
+  await corrupt('v5');
+  await fs.remove(segment(4).replace('.log', '.index'));
+  await (await open()).close();
+  await corrupt('w1');
+  const damaged = (await open()).get(ORDERS)!;
+  damaged.updateHighWatermark(9);
+  expect(damaged.damagedFrom).toBe(5);
+  expect((await damaged.read(0, { ...CONSUMER, isolation: 'lastStable' })).sizeInBytes).toBeGreaterThan(0);
+});
+
 it('retention keeps recent records although the time index has lost their entries', async () => {
   const { fs, clock, logs, log, open } = await threeSegments();
   log.updateConfig({ ...log.config, segmentBytes: 1000, indexIntervalBytes: 0 });
