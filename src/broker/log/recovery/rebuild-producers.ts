@@ -66,6 +66,8 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
       let nextOffset = segment.baseOffset;
       for await (const located of segment.scanToEnd(from > nextOffset ? await segment.startFor(from) : 0)) {
         for (const { batch, position } of located) {
+          // No checksum covers the offsets, so both batches must agree that this is the end.
+          if (nextOffset === offset && batch.baseOffset === offset) return producers.advanceTo(offset);
           const fault = batchFault(batch, nextOffset, segment.baseOffset);
           if (fault !== undefined) {
             const where = `byte ${position} of ${segment.path('.log')}`;
