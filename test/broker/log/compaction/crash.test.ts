@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../../src/common/platform/random.ts';
 import { isTried } from '../../../support/long.ts';
-import { DIRECTORY, NOW, openLog, readAll } from '../fixture.ts';
+import { append, batch, DIRECTORY, marker, NOW, openLog, produced, readAll } from '../fixture.ts';
 import { compact } from './fixture.ts';
 import { History } from './history.ts';
 
@@ -85,4 +85,19 @@ describe('an interrupted compaction', () => {
       expect(outcomes).toEqual(new Set(['old', 'between', 'new']));
     },
   );
+});
+
+it('a commit marker is flushed before compaction removes a value that its transaction has replaced', async () => {
+  const { log, fs, clock } = await openLog({ ...CONFIG, segmentBytes: 100 });
+  await append(log, batch(['k']));
+  await append(log, produced(7, 0, ['k'], { isTransactional: true }));
+  await append(log, batch(['other']));
+  await append(log, marker('commit', 7), 'coordinator');
+  log.updateHighWatermark(4);
+  const flushedAtSwaps: number[] = [];
+  fs.onOperation = (operation, path) => {
+    if (operation === 'rename' && path.endsWith('.log.cleaned')) flushedAtSwaps.push(log.recoveryPoint);
+  };
+  await compact(log, clock);
+  expect(flushedAtSwaps[0]).toBe(4);
 });
