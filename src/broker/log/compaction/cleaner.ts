@@ -203,7 +203,7 @@ class Cleaning {
           modifiedMs = await segment.lastModifiedMs();
           this.#check();
           const options: SegmentOptions = {
-            highWatermark: await this.#log.highWatermarkFor(segment),
+            highWatermark: await this.#log.flushedHighWatermark(),
             deleteRetentionMs: this.#log.config.deleteRetentionMs,
             keepsLegacyTombstones: modifiedMs > legacyHorizonMs,
           };

@@ -69,14 +69,13 @@ export class CompactableLog {
   }
 
   /**
-   * Returns the high watermark with which to compact `segment`. Compaction may remove the segment's last batch if later
-   * records exist, so these are flushed first. Otherwise a power failure could leave a log that ends in a gap, whose end
-   * no consumer or follower can reach.
+   * Returns the high watermark, once the records below it are flushed. Compaction removes records because of later
+   * records and markers. If a power failure lost those, a key could be left without a value, or the log could end in a
+   * gap, whose end no consumer or follower can reach.
    */
-  async highWatermarkFor(segment: Segment): Promise<number> {
+  async flushedHighWatermark(): Promise<number> {
     const { highWatermark, recoveryPoint } = this.#state;
-    const end = this.endOf(segment);
-    if (highWatermark > end && recoveryPoint <= end) await this.#state.flushTo(this.logEndOffset);
+    if (recoveryPoint < highWatermark) await this.#state.flushTo(this.logEndOffset);
     return highWatermark;
   }
 
