@@ -141,6 +141,23 @@ describe('after a failover, the coordinator', () => {
     await successor.add(next);
   });
 
+  it('does not retry a marker from its earlier term, which could end the next transaction', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    await fixture.end(await open(fixture), true);
+    fixture.coordinator.resign(0, 6);
+    const successor = new TransactionFixture({ writer: fixture.writer });
+    await successor.coordinator.elect(0, 6);
+    await settled();
+    expect(successor.states().at(-1)).toBe('COMPLETE_COMMIT');
+    successor.coordinator.shutdown();
+    await fixture.coordinator.elect(0, 7);
+    fixture.markers.held.shift()!.fail(new Error('unreachable'));
+    await settled();
+    await fixture.clock.advance(1000);
+    expect(fixture.markers.written.map(({ coordinatorEpoch }) => coordinatorEpoch)).toEqual([5]);
+  });
+
   it('leaves an open transaction open', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await open(fixture);
