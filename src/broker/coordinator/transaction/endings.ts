@@ -133,6 +133,11 @@ export class TransactionEndings {
     });
   }
 
+  /** Stops completing this ID's transaction. */
+  cancel(transactionalId: string): void {
+    this.#finish(transactionalId);
+  }
+
   /** Stops completing transactions. The next coordinator completes any that are unfinished. */
   close(): void {
     this.#isClosed = true;

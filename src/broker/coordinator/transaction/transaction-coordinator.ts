@@ -290,6 +290,8 @@ export class TransactionCoordinator implements Coordinator {
   /** Completes the transactions that the previous coordinator left in a prepared state. */
   #continueEndings({ transactions }: TransactionShard): void {
     for (const [transactionalId, transaction] of transactions.entries()) {
+      // A retry from an earlier term would carry the new coordinator epoch, and could end a later transaction.
+      this.#endings.cancel(transactionalId);
       if (isEnding(transaction)) void this.#endWhenCommitted(transactionalId, transaction);
     }
   }
