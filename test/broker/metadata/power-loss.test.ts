@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { MetadataNode, MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
+import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
@@ -90,4 +92,16 @@ describe('a single node that loses power', () => {
       }
     },
   );
+});
+
+it('a voter that was killed before a flush opens its log flushed, because its first fetch acknowledges it', async () => {
+  const random = seededRandom(1);
+  const fs = new MemoryFileSystem({ tracksDurability: true, random });
+  const directory = `${LOG_DIR}/__cluster_metadata-0`;
+  await fs.makeDirectory(directory);
+  const open = () => openRaftLog({ directory, fs, clock: new SimulatedClock(), random, logger: silentLogger });
+  const record = { timestamp: 0, key: null, value: Buffer.from('record') };
+  await (await open()).appendAsFollower(buildBatch([record], { baseOffset: 0, partitionLeaderEpoch: 1 }));
+  fs.kill();
+  expect((await open()).recoveryPoint).toBe(1);
 });
