@@ -57,6 +57,14 @@ export async function openRaftLog({ segments, ...options }: RaftLogOptions): Pro
     keptWrites: isSameSession(options.fs, options.directory),
     refusesDamage: true,
   });
+  // A killed process may have left unflushed records, which the first fetch would acknowledge as durable.
+  if (log.logEndOffset > 0) {
+    await log.flush().catch(async (failure: Error) => {
+      await log.abandon();
+      // Report the file system's error, so that it is not taken for corruption.
+      throw failure.cause ?? failure;
+    });
+  }
   await recordSession(options.fs, options.directory);
   return log;
 }
