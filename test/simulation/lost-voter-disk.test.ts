@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import * as api from '../support/apis.ts';
 import { NewNodes } from './new-nodes.ts';
+import { batchEnds, offline } from './storage/damage.ts';
 
 const IDS = [1, 2, 3];
 const SOON_MS = 30_000;
@@ -39,8 +40,8 @@ class StaticVoters extends NewNodes {
     return this.machines[id - 1]!;
   }
 
-  async create(name: string): Promise<void> {
-    const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
+  async create(name: string, replicationFactor = 1): Promise<void> {
+    const topics = [{ name, numPartitions: 1, replicationFactor }];
     const response = this.client.then((client) => client.send(api.createTopics, { topics }));
     expect((await this.time.finish(response, SOON_MS)).topics[0]!.errorCode).toBe(0);
   }
@@ -111,6 +112,21 @@ describe('a static voter that lost its disk', () => {
     nodes.restart(2);
     await nodes.form([2, 3]);
   });
+});
+
+it('a voter whose metadata log has lost committed records refuses to start', async () => {
+  const nodes = StaticVoters.boot(8);
+  await nodes.form(IDS);
+  await nodes.create('orders', 3);
+  // Wait for the checkpoint of the metadata offset.
+  await nodes.run(ELECTIONS_MS);
+  const machine = nodes.node(2);
+  machine.kill();
+  const path = `${METADATA}/00000000000000000000.log`;
+  const bytes = machine.disk.startup.readFile(path)!;
+  await offline(machine.disk, path, (disk) => disk.writeFile(path, bytes.subarray(0, batchEnds(bytes)[0])));
+  nodes.start(machine);
+  await expect(nodes.run(ELECTIONS_MS)).rejects.toThrow('has lost committed records');
 });
 
 it('new static voters bootstrap a cluster even if the first leader crashes before any follower fetches', async () => {
