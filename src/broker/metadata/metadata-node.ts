@@ -19,12 +19,12 @@ import { defaultRaftConfig, type RaftConfig } from '../raft/raft-config.ts';
 import { METADATA_DIRECTORY, type RaftLog } from '../raft/raft-log.ts';
 import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { SnapshotFiles } from '../raft/snapshot-store.ts';
-import { describeVoters, voterWithId } from '../raft/voter-set.ts';
+import { describeVoters, isVoter, voterWithId } from '../raft/voter-set.ts';
 import type { ControllerConfig } from './controller-config.ts';
 import { previousBrokerEpoch } from './directories/clean-shutdown.ts';
 import { type DataDirectoriesOptions, openDataDirectories } from './directories/data-directories.ts';
 import { DirectoryError } from './directories/meta-properties.ts';
-import { checkMetadataAge, committedOffset } from './directories/metadata-log-check.ts';
+import { checkMetadataAge, checkVoterLog, committedOffset } from './directories/metadata-log-check.ts';
 import { bootstrapRecords, voterAt } from './directories/write-metadata.ts';
 import { unsupportedFeature } from './features.ts';
 import type { Endpoint, ImageListener, MetadataImage } from './image/image.ts';
@@ -227,6 +227,8 @@ export class MetadataNode {
         const image = loader.committedImage();
         checkFeatures(image, directory);
         checkMetadataAge(fs, options, image.offset);
+      } else if (catchUp === undefined && isVoter(raft.voters, local)) {
+        checkVoterLog(fs, options.logDirs, directory, raft.nextOffset);
       }
       raft.start(own.map(({ name, host, port }) => ({ name, host, port })));
       node.#explainWait(options);

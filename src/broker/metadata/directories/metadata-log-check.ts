@@ -90,6 +90,20 @@ export function checkMetadataAge(
   );
 }
 
+/**
+ * Like `checkMetadataAge`, for one of several voters. It ignores the broker epoch, which such a node can learn before
+ * its own log has the registration.
+ */
+export function checkVoterLog(fs: FileSystem, logDirs: readonly string[], directory: string, nextOffset: number): void {
+  const newer = logDirs.filter((logDir) => unlessItFails(() => metadataOffsetIn(fs, logDir)) >= nextOffset);
+  if (newer.length === 0) return;
+  throw new DirectoryError(
+    `the metadata log in ${directory} has lost committed records from offset ${nextOffset} on, so this node could ` +
+      'vote for a controller that lacks them. Restore that directory, or wait until the other controllers have a leader, ' +
+      `remove ${newer.map((logDir) => join(logDir, HIGH_WATERMARKS)).join(' and ')}, and start this node to refetch them`,
+  );
+}
+
 function holdsMetadataLog(fs: FileSystem, logDir: string): boolean {
   if (!fs.startup.list(logDir).some(({ name }) => name === METADATA_DIRECTORY)) return false;
   const directory = join(logDir, METADATA_DIRECTORY);
