@@ -76,6 +76,13 @@ describe('a replica without a leader', () => {
 });
 
 describe('a follower', () => {
+  it('names the leader when it fails because of corrupt records', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.follow(2, 2);
+    const response = emptyFetch(view(2, 2), { records: [Buffer.alloc(80)] });
+    await expect(node.respond('fetch', response)).rejects.toThrow('node 2 sent invalid metadata');
+  });
+
   // The expected delays follow Kafka's `strictExponentialElectionBackoffMs`, with a maximum backoff of 100 ms.
   it.each([
     [[2, 1, 3], 25],
