@@ -1,4 +1,6 @@
 /** Fetches the metadata log and its snapshots from the leader and stores them in the local replica. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Follower } from './epoch-state.ts';
 import type { FetchResponse, FetchSnapshotResponse, LeaderView, Peer, RequestOf, Send } from './messages.ts';
 import type { RaftCore } from './raft-core.ts';
@@ -55,7 +57,7 @@ export class RaftFetcher {
         await core.installSnapshot(id);
       } else state.snapshot ??= await core.options.snapshots.create(id);
     } else {
-      if (response.records.length > 0) await core.appendAsFollower(response.records);
+      if (response.records.length > 0) await core.appendAsFollower(response.records).catch(blame(state.leader));
       core.commitTo(response.highWatermark);
       await core.deliver();
       const isCaughtUp = response.highWatermark >= 0 && (core.highWatermark ?? -1) >= response.highWatermark;
@@ -101,9 +103,21 @@ export class RaftFetcher {
     if (snapshot.size >= response.size) {
       state.snapshot = null;
       // The snapshot replaces the local log, so it must be intact.
-      await snapshot.freeze(true);
+      await snapshot.freeze(true).catch(blame(state.leader));
       await core.installSnapshot(snapshot.id);
     }
     core.keepFollowing(state);
   }
+}
+
+/** Returns a handler that rethrows a failure to store the leader's data, naming the leader unless this disk failed. */
+function blame({ id }: Peer): (cause: unknown) => never {
+  return (cause) => {
+    if (isFileSystemError(cause) || (cause instanceof KafkaError && cause.error === 'KAFKA_STORAGE_ERROR')) throw cause;
+    throw new Error(
+      `node ${id} sent invalid metadata (${String(cause)}). Its files are probably damaged, not this node's: restart ` +
+        `node ${id}, which checks them, and then start this node again`,
+      { cause },
+    );
+  };
 }
