@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -10,6 +10,7 @@ import { buildCheckpoint, parseCheckpoint } from '../../../src/broker/raft/check
 import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { eventually } from '../../support/eventually.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
 import { TestNode } from './test-node.ts';
 
 const topic = (name: string, numPartitions = 2) => ({
@@ -140,6 +141,27 @@ describe('metadata snapshots', () => {
       expect(checkpoints()).toEqual(before.slice(-1));
     });
     await test.node.close();
+    await test.start({ openLog: openRaftLog });
+    expect([...test.node.image().topicsByName.keys()]).toEqual(['a']);
+    await test.node.close();
+  });
+
+  it('are kept while the latest one is corrupt, so that the node can start without it', async () => {
+    await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
+    await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
+    await eventually(() => expect(written().length).toBeGreaterThan(0));
+    await test.stopBroker();
+    const before = checkpoints();
+    const lines: string[] = [];
+    const snapshotConfig = { ...defaultSnapshotConfig, maxIntervalMs: 0, retentionBytes: 0 };
+    await test.start({ openLog: openRaftLog, snapshotConfig, logger: linesLogger(lines) });
+    const path = join(test.logDir, '__cluster_metadata-0', written().at(-1)!);
+    writeFileSync(path, readFileSync(path).subarray(0, -1));
+    await test.clock.advance(60_000);
+    await eventually(() => expect(lines).toContain('deleting old snapshots failed'));
+    await test.node.close();
+    expect(checkpoints()).toEqual(before);
+    rmSync(path);
     await test.start({ openLog: openRaftLog });
     expect([...test.node.image().topicsByName.keys()]).toEqual(['a']);
     await test.node.close();
