@@ -14,6 +14,7 @@ import type { KRaftNode } from '../raft/kraft-node.ts';
 import { type LoggedBatch, readBatch } from '../raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../raft/messages.ts';
 import type { RaftLog } from '../raft/raft-log.ts';
+import { readSnapshot } from '../raft/replay.ts';
 import type { SnapshotStore } from '../raft/snapshot-store.ts';
 import type { MetadataImage } from './image/image.ts';
 import { imageRecords } from './image/image-records.ts';
@@ -182,6 +183,8 @@ export class SnapshotGenerator {
       const isTooMuch = config.retentionBytes >= 0 && sizeBytes > config.retentionBytes;
       const ageMs = clock.now() - (await timestampOf(snapshots, oldest));
       if (!isTooMuch && !(config.retentionMs >= 0 && ageMs > config.retentionMs)) return;
+      // This throws if the latest snapshot is corrupt, in which case the older files are the last intact copy.
+      await readSnapshot(snapshots, snapshots.ids.at(-1)!);
       await raft.alone(async () => {
         await raft.trimBefore(next);
         await snapshots.remove(oldest);
