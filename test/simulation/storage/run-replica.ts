@@ -155,7 +155,8 @@ class Replica extends World {
   }
 
   async #serve(): Promise<void> {
-    if (LOG_DIRS.every((logDir) => this.#hasLogIn(logDir)) && this.chance(0.3)) await this.#startReassigned();
+    if (this.checks > 0 && LOG_DIRS.every((logDir) => this.#hasLogIn(logDir)) && this.chance(0.3))
+      await this.#startReassigned();
     // Stale metadata does not know the topic, so the log is set aside.
     if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && this.#mayBeSetAside) {
       this.#model.exportedStart = 0;
