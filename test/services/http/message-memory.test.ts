@@ -2,11 +2,14 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
+import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
 import type { Lock } from '../../../src/client/share/lock.ts';
 import { Receivers } from '../../../src/client/share/receivers.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
+import { inTurn, type UnpackingTurn } from '../../../src/common/records/unpacker.ts';
 import { keptBytes, MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import * as api from '../../support/apis.ts';
@@ -246,4 +249,85 @@ test('memory that is released while messages are being sent stays charged until 
     expect(other.grow(2 ** 20)).toBe(false);
   });
   expect(other.grow(2 ** 20)).toBe(true);
+});
+
+/** Writes 12 dead letters of queue `t`, each of which takes 18 KB in its batch and over 2 MB once it is decoded. */
+async function withHeavyLetters() {
+  const http = await holding([]);
+  await http.call('POST', '/queues/t/settings', { deadLetterTopic: 'dlq.t' });
+  const headers = [
+    ...Array(9000).fill({ key: '', value: Buffer.alloc(0) }),
+    { key: '__dlq.errors.group', value: Buffer.from('t') },
+    { key: 'samsa-dlq-timestamp', value: Buffer.from('0') },
+  ];
+  const client = http.broker.localClient({});
+  onTestFinished(() => client.close());
+  for (let count = 0; count < 12; count++) await client.produce('dlq.t', [{ partition: 0, headers }]);
+  return client.cluster;
+}
+
+test('a page of dead letters is limited by their decoded size', async () => {
+  const cluster = await withHeavyLetters();
+  expect((await deadLetterPage(cluster, 't', { limit: 1000 })).letters.length).toBeLessThanOrEqual(3);
+  expect(await listDeadLetters(cluster, 't', { limit: 1000 })).toHaveLength(12);
+});
+
+test("one read of a queue's retry or dead-letter topic decodes about 8,000 headers", async () => {
+  const read = await readAt(await withHeavyLetters(), { topic: 'dlq.t', partition: 0, offset: 0 }, {});
+  expect([read.messages.length, read.nextOffset]).toEqual([1, 1]);
+  expect(read.bytes).toBeGreaterThan(2_000_000);
+});
+
+test.for([
+  { content: 'one record with 1,000 headers', records: 1, valueBytes: 0, headers: 1000, expected: 1 },
+  { content: '100 large records with 10 headers each', records: 100, valueBytes: 5000, headers: 10, expected: 1 },
+  { content: '1,000 empty records', records: 1000, valueBytes: 0, headers: 0, expected: 1 },
+  { content: '1,000 records of 100 bytes', records: 1000, valueBytes: 100, headers: 0, expected: 0 },
+  { content: '10 empty records with 10 headers each', records: 10, valueBytes: 0, headers: 10, expected: 0 },
+])('an uncompressed fetch of $content takes $expected turns', async ({ records, valueBytes, headers, expected }) => {
+  const content = { value: Buffer.alloc(valueBytes), headers: Array(headers).fill({ key: '', value: null }) };
+  const batch = buildBatch(Array(records).fill({ timestamp: 0, key: null, ...content }));
+  let turns = 0;
+  const turn: UnpackingTurn = (_, work) => {
+    turns++;
+    return work();
+  };
+  await inTurn(turn, [batch], async () => {});
+  expect(turns).toBe(expected);
+});
+
+test("the event loop runs between a client's turns", async () => {
+  const clock = new SystemClock();
+  const turn = new MessagePools(0, clock).turnOf('a');
+  const events: string[] = [];
+  const work = async (): Promise<void> => {
+    events.push('work');
+    clock.nextTurn(() => events.push('other'));
+  };
+  await Promise.all([turn(0, work), turn(0, work)]);
+  expect(events.slice(0, 3)).toEqual(['work', 'other', 'work']);
+});
+
+test('the event loop runs while resolved dead letters are compared with each partition', async () => {
+  const http = await holding([]);
+  await http.call('POST', '/topics', { name: 'dlq.t', partitions: 20 });
+  await http.call('POST', '/topics', { name: 'dlq.t.resolved', partitions: 1 });
+  const client = http.broker.localClient({});
+  onTestFinished(() => client.close());
+  const bounds = Array.from({ length: 20 }, () => [0, 0] as const);
+  const keys = bounds.map((_, partition) => JSON.stringify({ queue: 't', topicId: 'A'.repeat(22), partition }));
+  await client.produce(
+    'dlq.t.resolved',
+    keys.map((key) => ({ key, value: '[]' })),
+  );
+  let turns = 0;
+  const count = (): void => {
+    turns++;
+    next = setImmediate(count);
+  };
+  let next: NodeJS.Immediate = setImmediate(count);
+  onTestFinished(() => clearImmediate(next));
+  const log = { queue: 't', topic: 'dlq.t', topicId: 'B'.repeat(22), isReadCommitted: true, startsAtEarliest: true };
+  await readResolved(client.cluster, { ...log, bounds });
+  expect(turns).toBeGreaterThanOrEqual(20);
 });
