@@ -47,6 +47,8 @@ export interface FetchOptions {
   /** The maximum number of bytes to fetch per partition. Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
   readonly maxMessages?: number;
+  /** About how many records and headers to decode per leader. Default: as many as fit the memory budget. */
+  readonly maxObjects?: number;
   /**
    * How long the broker may wait for `minBytes` of data to accumulate. Defaults to 0, in which case it responds
    * immediately with whatever is available.
@@ -182,7 +184,8 @@ async function fetchFrom(
       partitions.map((each) => ({ name: partitionName({ topic, partition: each.partitionIndex }), each })),
     );
     const unpack = async (): Promise<FetchedPartition[]> => {
-      const unpacker = new Unpacker(cluster.ports, Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes));
+      const budgetBytes = Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes);
+      const unpacker = new Unpacker(cluster.ports, budgetBytes, options.maxObjects);
       const first = Math.max(
         0,
         responses.findIndex(({ name }) => name === passedOver.get(leader)),

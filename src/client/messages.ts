@@ -156,6 +156,18 @@ export function recordSizeBound({ key, value, headers = [] }: NewRecord): number
   return bytes;
 }
 
+/** The memory of a message apart from its content: its objects, and its JSON property names. */
+const MESSAGE_BYTES = 512;
+/** The memory of a decoded header apart from its content. It may take only two bytes in a batch. */
+const HEADER_BYTES = 288;
+
+/** The memory of a decoded message. Use it, and not the size of a batch, to limit how many messages are held. */
+export function keptBytes({ key, value, headers }: ConsumedMessage): number {
+  let bytes = MESSAGE_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
 export interface FetchedRecords {
   /** Stored batches, starting with the batch that contains `fetchOffset`. */
   readonly bytes: Buffer;

@@ -12,14 +12,16 @@ import {
 import { DLQ_HEADER_PREFIX, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
+import { QUEUE_MAX_OBJECTS } from '../../common/records/unpacker.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../fetch.ts';
-import type { ConsumedMessage, Message } from '../messages.ts';
+import { type ConsumedMessage, keptBytes, type Message } from '../messages.ts';
 import { type Isolation, listOffsetsOnce } from '../offsets.ts';
 import { contains, merged, type Range, without } from './offset-ranges.ts';
 import { CONFIG_OF } from './queue-settings.ts';
@@ -63,6 +65,7 @@ export interface Chunk {
   readonly covered: readonly Range[];
   /** The queue's dead letters at those offsets. Other queues may share the topic. */
   readonly letters: readonly ConsumedMessage[];
+  /** The memory of the records that were read, once decoded. */
   readonly bytes: number;
 }
 
@@ -145,7 +148,13 @@ export async function spanOf(cluster: Cluster, { topic }: DeadLetterLog, partiti
   return [(await recordAt(cluster, place, 0)).timestamp, (await recordAt(cluster, place, MAX_TIMESTAMP)).timestamp];
 }
 
+/** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */
+async function yieldInBroker({ ports }: Cluster): Promise<void> {
+  if (ports.scheduler !== undefined) await nextTurn(ports.clock);
+}
+
 async function recordAt(cluster: Cluster, place: TopicPartition, timestamp: number) {
+  await yieldInBroker(cluster);
   const { found, timestamps, failure } = await listOffsetsOnce(cluster, [place], timestamp);
   if (failure !== undefined) throw failure;
   return { offset: found.get(partitionName(place))!, timestamp: timestamps.get(partitionName(place))! };
@@ -219,7 +228,7 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
   const state = { topic: resolvedTopicOf(log), partition: 0 };
   // Keep only this queue's keys: anyone who may write to the topic chooses the others.
   const kept = log.bounds.map(() => new Map<string, State>());
-  let keptBytes = 0;
+  let stateBytes = 0;
   const budget = new ScanBudget(state.topic, MAX_RESOLVED_BYTES, DELETE_ADVICE);
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
@@ -238,8 +247,8 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
         const others = [...states.keys()].filter((each) => each !== key && each !== keyOf(log, partition));
         const isFull = others.length === MAX_PREDECESSORS && key !== keyOf(log, partition);
         const replaced = isFull ? others[0]! : key;
-        keptBytes += (message.value?.length ?? 0) - (states.get(replaced)?.value?.length ?? 0);
-        if (keptBytes > MAX_STATE_BYTES) {
+        stateBytes += (message.value?.length ?? 0) - (states.get(replaced)?.value?.length ?? 0);
+        if (stateBytes > MAX_STATE_BYTES) {
           const excess = `${state.topic} has more than 1 MiB of state for queue ${log.queue}`;
           throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. ${DELETE_ADVICE}`);
         }
@@ -313,19 +322,25 @@ export function headerOf({ headers }: ConsumedMessage, name: string): string | u
 /**
  * Reads from an offset that is below the partition's end offset. Rejects with a retriable error if the offset is not
  * readable yet. If retention has deleted the offset, the result is empty and its next offset is the log start offset.
+ * The result's `bytes` is the memory of the decoded messages, or of their batches if those are larger.
  */
 export async function readAt(
   cluster: Cluster,
   position: Position,
   options: Pick<FetchOptions, 'isolation' | 'maxMessages' | 'maxBytes'>,
 ): Promise<Pick<FetchedPartition, 'messages' | 'nextOffset' | 'bytes'>> {
-  const [read] = await new Fetcher(cluster).fetch({ partitions: [position], ...options });
+  await yieldInBroker(cluster);
+  const limits = { maxObjects: QUEUE_MAX_OBJECTS, ...options };
+  const [read] = await new Fetcher(cluster).fetch({ partitions: [position], ...limits });
   if (read?.error?.error === 'OFFSET_OUT_OF_RANGE') {
     const [start] = (await boundsOf(cluster, [position]))[0]!;
     if (start > position.offset) return { messages: [], nextOffset: start, bytes: 0 };
   }
   if (read?.error) throw read.error;
-  if (read !== undefined && read.nextOffset > position.offset) return read;
+  if (read !== undefined && read.nextOffset > position.offset) {
+    const decodedBytes = read.messages.reduce((sum, message) => sum + keptBytes(message), 0);
+    return { ...read, bytes: Math.max(read.bytes, decodedBytes) };
+  }
   const where = `offset ${position.offset} of ${partitionName(position)}`;
   throw new KafkaError('OFFSET_NOT_AVAILABLE', `${where} is not readable yet; a transaction may be open`);
 }

@@ -33,7 +33,7 @@ import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRet
 import { consumedTopics, shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
-/** The maximum number of offsets and bytes to read for one count, one page of results or one transaction. */
+/** The maximum number of offsets and decoded bytes to read for one count, one page of results or one transaction. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
 /**
@@ -139,7 +139,7 @@ export async function listDeadLetters(
 
 /**
  * Counts the unresolved dead letters. It reads only a limited amount of the topic and assumes that every remaining
- * offset is one of this queue's dead letters. The count is therefore too high if another queue has thousands of dead
+ * offset is one of this queue's dead letters. The count is therefore too high if another queue has over 1,000 dead
  * letters in the same topic. Does not retry after transient errors.
  */
 export async function countDeadLetters(cluster: Cluster, queue: string): Promise<number> {
@@ -353,7 +353,7 @@ interface OriginBounds {
  * original is therefore used only if the queue has received it, or if the letter already has its key and value.
  */
 class Originals {
-  /** The number of bytes that have been read from the queue's topics. */
+  /** The decoded size of the records that have been read from the queue's topics. */
   bytes = 0;
   readonly #cluster: Cluster;
   readonly #queue: string;

@@ -15,6 +15,10 @@ import { OBJECT_BYTES } from './scan-budget.ts';
 
 /** An uncompressed batch up to this size is read in full, without first extracting the requested records from it. */
 const HARMLESS_BYTES = 16 * 1024;
+/** This many headers and tiny records, about 64 KB once decoded, need no turn. */
+const HARMLESS_OBJECTS = 256;
+/** The `maxObjects` of a queue's reads. A broker copies the records and headers of one such read in one step. */
+export const QUEUE_MAX_OBJECTS = 8192;
 /**
  * A read stops after this many oversized records, because finding each one may have required decompressing a gigabyte
  * of data.
@@ -22,23 +26,33 @@ const HARMLESS_BYTES = 16 * 1024;
 const MAX_TOO_LARGE = 4;
 
 /**
- * Runs `work`, which decompresses a fetch response of `packedBytes`, once the reader's turn has come. Rejects with
+ * Runs `work`, which unpacks a fetch response of `packedBytes`, once the reader's turn has come. Rejects with
  * BROKER_NOT_AVAILABLE if too many responses are waiting.
  */
 export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>) => Promise<T>;
 
-/** Runs `work`, which unpacks the given fetched batches. If any of them is compressed, waits for a turn first. */
+/** Runs `work`, which unpacks the given fetched batches. If they may expand in memory, waits for a turn first. */
 export function inTurn<T>(turn: UnpackingTurn | undefined, fetched: readonly Buffer[], work: () => Promise<T>) {
-  if (turn === undefined || !fetched.some(mayBeCompressed)) return work();
+  if (turn === undefined || !mayExpand(fetched)) return work();
   return turn(
     fetched.reduce((sum, { length }) => sum + length, 0),
     work,
   );
 }
 
-function mayBeCompressed(bytes: Buffer): boolean {
+/** Whether any batch is compressed, or there are many headers or tiny records, whose objects outweigh their bytes. */
+function mayExpand(fetched: readonly Buffer[]): boolean {
+  let smallObjects = 0;
   try {
-    for (const batch of batches(bytes)) if (batch.compression !== 'none') return true;
+    for (const bytes of fetched) {
+      for (const batch of batches(bytes)) {
+        if (batch.compression !== 'none' || batch.magic < 2) return true;
+        for (const cursor = new RecordCursor(batch); cursor.next(); ) {
+          smallObjects += cursor.end - cursor.start < OBJECT_BYTES ? cursor.objects : cursor.objects - 1;
+          if (smallObjects > HARMLESS_OBJECTS) return true;
+        }
+      }
+    }
     return false;
   } catch {
     // The reader reports the damage when it reaches it.

@@ -3,10 +3,10 @@
  * bytes can take 4 MB once it is read, and six times as much as JSON, for as long as the client does not read it.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { ConsumedMessage } from '../../client/messages.ts';
+import { type ConsumedMessage, keptBytes } from '../../client/messages.ts';
 import { KeyedMutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
-import { sleep } from '../../common/async/sleep.ts';
+import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { UnpackingTurn } from '../../common/records/unpacker.ts';
@@ -18,10 +18,6 @@ import type { MessageReader, ReadLimits } from './topic-reader.ts';
 const MIN_POOL_BYTES = 64 * 1024 ** 2;
 /** Each holder has this much outside the pool, so that stalled streams cannot hold up small messages. */
 const OWN_BYTES = 32 * 1024;
-/** The memory of a message apart from its content: its objects, and its JSON property names. */
-const MESSAGE_BYTES = 512;
-/** The memory of a decoded header, which may take only two bytes in a batch. */
-const HEADER_BYTES = 256;
 const MAX_CONCURRENT_UNPACKING = 8;
 /** How often a stream checks whether the memory that it waits for is free. */
 const POLL_MS = 250;
@@ -32,11 +28,6 @@ export class NoMemory extends KafkaError {
   constructor(advice = '') {
     super('BROKER_NOT_AVAILABLE', `http.max.in.flight.bytes has been reached${advice}`);
   }
-}
-
-/** The memory of a message that is kept but not sent. */
-export function keptBytes(message: ConsumedMessage): number {
-  return MESSAGE_BYTES + HEADER_BYTES * message.headers.length + messageBytes(message);
 }
 
 /** The memory of a message together with its JSON, in which a control character takes six bytes. */
@@ -84,7 +75,7 @@ export function reserve(messages: readonly ConsumedMessage[], memory: Memory, by
 export class MessagePools {
   readonly #clock: Clock;
   readonly #kept: FairPool;
-  /** The fetch responses that wait for their turn to be decompressed. */
+  /** The fetch responses that wait for their turn to be unpacked. */
   readonly #packed: FairPool;
   readonly #turns = new KeyedMutex();
   readonly #unpacking = new Semaphore(() => MAX_CONCURRENT_UNPACKING);
@@ -101,15 +92,17 @@ export class MessagePools {
   }
 
   /**
-   * The size of compressed records is unknown until they are read, so it cannot be reserved in advance. Instead, each
-   * client decompresses one fetch at a time, and the result is charged before the next fetch has been decompressed.
+   * The decoded size of records is unknown until they are read, so it cannot be reserved in advance. Instead, each
+   * client unpacks one fetch at a time, and the result is charged before the next fetch has been unpacked.
    */
   turnOf(client: string): UnpackingTurn {
     return async (packedBytes, work) => {
       const memory = new MessageMemory(this.#packed, client, this.#clock);
       if (!memory.grow(packedBytes)) throw new NoMemory();
+      // Each read begins its own time slice, so a series of short reads would otherwise never yield.
+      const yieldAndWork = () => nextTurn(this.#clock).then(work);
       try {
-        return await this.#turns.run(client, () => this.#unpacking.run(undefined, work));
+        return await this.#turns.run(client, () => this.#unpacking.run(undefined, yieldAndWork));
       } finally {
         memory.close();
       }

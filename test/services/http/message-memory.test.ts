@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { keptBytes } from '../../../src/client/messages.ts';
 import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
 import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
 import type { Lock } from '../../../src/client/share/lock.ts';
@@ -10,7 +11,7 @@ import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
 import { inTurn, type UnpackingTurn } from '../../../src/common/records/unpacker.ts';
-import { keptBytes, MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
+import { MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import * as api from '../../support/apis.ts';
 import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';

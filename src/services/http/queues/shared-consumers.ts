@@ -1,12 +1,13 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { keptBytes } from '../../../client/messages.ts';
 import type { Delivery } from '../../../client/share/lock.ts';
 import type { ReceiveOptions } from '../../../client/share/receivers.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import { keptBytes, type MessageMemory, NoMemory, reserve, sentBytes } from '../message-memory.ts';
+import { type MessageMemory, NoMemory, reserve, sentBytes } from '../message-memory.ts';
 import type { Admitted } from '../server/admission.ts';
 
 /**
