@@ -1,9 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
-import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
-import type { Delivery, Lock, Outcome } from '../share/lock.ts';
+import type { Delivery, Outcome } from '../share/lock.ts';
 import { ShareConsumer, type ShareConsumerOptions } from '../share/share-consumer.ts';
 import { errorText, explained, toError } from './explain.ts';
 import { Prefetch } from './prefetch.ts';
@@ -11,8 +10,6 @@ import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
 import { requestedDelayMs } from './retry.ts';
 
-/** A lock is renewed after a third of its duration has elapsed, so that it does not expire if a renewal is delayed. */
-const RENEWALS_PER_LOCK = 3;
 /** The minimum interval between identical warnings. */
 const REPEAT_MS = 60_000;
 const MAX_CONCURRENCY = 10_000;
@@ -227,7 +224,10 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     const stop = new AbortController();
     const message = toQueueMessage<T>(delivery, stop.signal);
     lock.onEnd((lostBecause) => lostBecause !== null && stop.abort(lostBecause));
-    const stopRenewing = this.#keepRenewing(lock);
+    const stopRenewing = lock.keepRenewing((failure) => {
+      // Do not warn about a lost lock here; that is reported when the handler finishes.
+      if (lock.refusal === undefined) this.#warn(toError(failure));
+    });
     const { clock } = this.#cluster.ports;
     const startedMs = clock.monotonic();
     const ending = await this.#attempt(message, stop);
@@ -277,28 +277,6 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
         (failure: unknown) => finish({ failure }),
       );
     });
-  }
-
-  /** Renews the lock periodically. Returns a function that stops the renewals. */
-  #keepRenewing(lock: Lock): () => void {
-    let timer: Timer | undefined;
-    let isStopped = false;
-    const refused = (failure: unknown): void => {
-      // Do not warn about a lost lock here; that is reported when the handler finishes.
-      if (lock.refusal === undefined) this.#warn(toError(failure));
-    };
-    const next = (): void => {
-      if (isStopped) return;
-      timer = this.#cluster.ports.clock.after(
-        lock.durationMs / RENEWALS_PER_LOCK,
-        () => void lock.renew().then(next, refused),
-      );
-    };
-    next();
-    return () => {
-      isStopped = true;
-      timer?.cancel();
-    };
   }
 
   #fail(error: Error): void {

@@ -10,6 +10,9 @@ import type { ConsumedMessage } from '../messages.ts';
  */
 export type Acknowledge = Lowercase<keyof typeof AcknowledgeType> | 'unused';
 
+/** A lock is renewed after a third of its duration has elapsed, so that it does not expire if a renewal is delayed. */
+const RENEWALS_PER_LOCK = 3;
+
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
 export type Outcome = 'accept' | 'release' | 'reject';
 
@@ -50,6 +53,7 @@ export class Lock {
    */
   beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
   #releasing: Promise<Outcome> | undefined;
+  #settling: Promise<void> | undefined;
   #renewing: Promise<void> | undefined;
   readonly #clock: Clock;
   readonly #send: LockOptions['send'];
@@ -86,12 +90,18 @@ export class Lock {
 
   /**
    * Resolves when the leader has persisted the outcome. Rejects with INVALID_RECORD_STATE if the lock was already lost.
-   * After other errors, such as NETWORK_EXCEPTION, the outcome may or may not have been persisted.
+   * After other errors, such as NETWORK_EXCEPTION, the outcome may or may not have been persisted. Only the first call
+   * takes effect.
    */
   settle(outcome: Outcome, { error, delayMs }: SettleOptions = {}): Promise<void> {
-    if (outcome === 'release' && this.refusal === undefined) this.#releasing ??= this.beforeRelease?.(delayMs);
-    if (this.#releasing === undefined) return this.#send(this, outcome, error);
-    return this.#releasing.then((instead) => this.#send(this, instead, error));
+    const send = (type: Outcome): Promise<void> => this.#send(this, type, error);
+    // The lock has ended by the time the first outcome has settled, so a later one is then refused.
+    if (this.#settling !== undefined) return this.#settling.catch(() => {}).then(() => send(outcome));
+    if (outcome === 'release' && this.refusal === undefined) this.#releasing = this.beforeRelease?.(delayMs);
+    if (this.#releasing === undefined) this.#settling = send(outcome);
+    // A quota can hold up a retry for longer than the lock lasts, and each redelivery would add another retry.
+    else this.#settling = this.#releasing.finally(this.keepRenewing()).then(send);
+    return this.#settling;
   }
 
   /**
@@ -99,6 +109,8 @@ export class Lock {
    * does not.
    */
   releaseUnused(): void {
+    // The hook holds the message, for which nobody is charged.
+    this.beforeRelease = undefined;
     // Ignore a failure to release the message, because its lock will eventually expire anyway.
     this.#send(this, 'unused').catch(() => {});
   }
@@ -112,6 +124,30 @@ export class Lock {
       this.#renewing = undefined;
     });
     return this.#renewing;
+  }
+
+  /** Renews the lock periodically, until a renewal is refused. Returns a function that stops the renewals. */
+  keepRenewing(onRefused: (failure: unknown) => void = () => {}): () => void {
+    let timer: Timer | undefined;
+    let isStopped = false;
+    const next = (): void => {
+      if (isStopped) return;
+      const delayMs = Math.min(this.#durationMs / RENEWALS_PER_LOCK, this.leftMs / 2);
+      timer = this.#clock.after(delayMs, () => void this.renew().then(next, onRefused));
+    };
+    next();
+    return () => {
+      isStopped = true;
+      timer?.cancel();
+    };
+  }
+
+  /** Invokes the listener once the message is no longer needed: the lock has ended, and no retry is being written. */
+  onFree(listener: () => void): void {
+    this.onEnd(() => {
+      if (this.#releasing === undefined) listener();
+      else void this.#releasing.then(listener, listener);
+    });
   }
 
   /** Invokes the listener once: with null when an outcome is confirmed, or with the reason the lock was lost. */

@@ -126,7 +126,7 @@ test("one client's workers hold about 10,000 locks, however small the messages a
   const pools = new MessagePools(0, new SystemClock());
   const message = { topic: 't', partition: 0, offset: 0, timestamp: 0, key: null, value: null, headers: [] };
   // `holdLocked` uses nothing else of a lock.
-  const lock = { onEnd() {}, releaseUnused() {} } as Partial<Lock> as Lock;
+  const lock = { onFree() {}, releaseUnused() {} } as Partial<Lock> as Lock;
   const hold = () => holdLocked(Array(4000).fill({ message, lock, deliveryCount: 1 }), pools.open('mallory')).length;
   const held = hold() + hold() + hold();
   expect(held).toBeGreaterThan(9000);

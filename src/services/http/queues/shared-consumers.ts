@@ -194,7 +194,7 @@ export function holdPartitions({ partitionCount }: Subscription, memory: Message
 }
 
 /**
- * Returns the deliveries that fit in memory, and charges each until its lock ends, because a retry needs the message.
+ * Returns the deliveries that fit in memory, and charges each until its lock has ended and any retry has been written.
  * The others are released without counting as an attempt.
  */
 export function holdLocked(deliveries: readonly Delivery[], memory: MessageMemory, bytesOf = sentBytes): Delivery[] {
@@ -204,7 +204,7 @@ export function holdLocked(deliveries: readonly Delivery[], memory: MessageMemor
     (message) => LOCK_BYTES + bytesOf(message),
   );
   for (const [at, { lock }] of deliveries.entries()) {
-    if (at < reserved.length) lock.onEnd(() => memory.shrink(reserved[at]!));
+    if (at < reserved.length) lock.onFree(() => memory.shrink(reserved[at]!));
     else lock.releaseUnused();
   }
   return deliveries.slice(0, reserved.length);
