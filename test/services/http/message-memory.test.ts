@@ -5,7 +5,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { keptBytes } from '../../../src/client/messages.ts';
 import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
 import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
-import type { Lock } from '../../../src/client/share/lock.ts';
+import { Lock } from '../../../src/client/share/lock.ts';
 import { Receivers } from '../../../src/client/share/receivers.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -42,10 +42,10 @@ async function holding(values: readonly string[], settings = {}): Promise<TestHt
 }
 
 /** Lets another client use the server's pool. Only an empty pool has room for a gigabyte. */
-async function otherClient(http: TestHttp) {
+async function otherClient(http: TestHttp, pool?: 'acknowledgements') {
   const turnOf = vi.spyOn(MessagePools.prototype, 'turnOf');
   await http.call('POST', '/consumers/other', {});
-  const memory = (turnOf.mock.contexts[0] as MessagePools).open('other');
+  const memory = (turnOf.mock.contexts[0] as MessagePools).open('other', pool);
   onTestFinished(() => memory.close());
   const isEmpty = (): boolean => {
     const fits = memory.grow(2 ** 30);
@@ -331,4 +331,42 @@ test('the event loop runs while resolved dead letters are compared with each par
   const log = { queue: 't', topic: 'dlq.t', topicId: 'B'.repeat(22), isReadCommitted: true, startsAtEarliest: true };
   await readResolved(client.cluster, { ...log, bounds });
   expect(turns).toBeGreaterThanOrEqual(20);
+});
+
+test('a receipt that is repeated in one request is acknowledged once', async () => {
+  const http = await holding(['a']);
+  const [{ receipt }] = (await http.call('POST', RECEIVE)).body.messages;
+  const settle = vi.spyOn(Lock.prototype, 'settle');
+  const { body } = await http.call('POST', '/queues/t/acknowledge', { receipts: Array(5).fill(receipt) });
+  expect(body.results).toEqual(Array(5).fill({ receipt }));
+  expect(settle).toHaveBeenCalledTimes(1);
+});
+
+test.for(['acknowledge', 'extend'])('the receipts of a request to %s are charged, even if invalid', async (route) => {
+  const http = await holding([]);
+  const other = await otherClient(http, 'acknowledgements');
+  const statusOf = async (count: number) =>
+    (await http.call('POST', `/queues/t/${route}`, { receipts: Array(count).fill('') })).status;
+  other.fill();
+  expect([await statusOf(1), await statusOf(100)]).toEqual([400, 503]);
+  other.leave();
+  expect(await statusOf(10_000)).toBe(400);
+  await expect.poll(other.isEmpty).toBe(true);
+});
+
+test("a WebSocket worker's frames are charged until their responses have been sent", async () => {
+  const http = await holding([]);
+  const other = await otherClient(http, 'acknowledgements');
+  const responseTo = async (error: string) => {
+    const client = await Client.open(`${http.url}/queues/t/ws`);
+    await client.until(({ type }) => type === 'ready');
+    client.send({ type: 'acknowledge', receipt: '', error });
+    const [{ type, problem }] = await client.next();
+    return `${type} ${problem.status}`;
+  };
+  other.fill();
+  expect([await responseTo('x'), await responseTo('x'.repeat(15_900))]).toEqual(['refused 400', 'problem 503']);
+  other.leave();
+  expect(await responseTo('x'.repeat(15_900))).toBe('refused 400');
+  await expect.poll(other.isEmpty).toBe(true);
 });
