@@ -10,7 +10,7 @@ import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import type { Idempotence } from './idempotence.ts';
-import type { MessageMemory } from './message-memory.ts';
+import type { MessageMemory, PoolName } from './message-memory.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
 import type { UnfinishedProduce } from './producers.ts';
@@ -54,7 +54,7 @@ export interface HttpContext {
   /** Returns the reservation that the request holds against the in-flight limits. */
   admitted(request: FastifyRequest): Admitted;
   /** Opens an account for messages that outlive the request, or that it streams. The caller must close it. */
-  newMemoryOf(request: FastifyRequest): MessageMemory;
+  newMemoryOf(request: FastifyRequest, pool?: PoolName): MessageMemory;
   /** Cached responses to requests with an `Idempotency-Key`. */
   readonly idempotence: Idempotence<UnfinishedProduce>;
   /** Runs long-running operations, such as partition balancing, on this broker. */

@@ -22,6 +22,15 @@ const MAX_CONCURRENT_UNPACKING = 8;
 /** How often a stream checks whether the memory that it waits for is free. */
 const POLL_MS = 250;
 
+/** What an `acknowledge` or `extend` of one receipt holds until its response is sent: promises, an error and JSON. */
+export const ACKNOWLEDGEMENT_BYTES = 2048;
+
+/**
+ * Acknowledgements have a pool of their own, because they are what frees the other. A lock is charged more than two
+ * acknowledgements, so a worker has room to extend and acknowledge all its locks at once.
+ */
+export type PoolName = 'messages' | 'acknowledgements';
+
 type Memory = Pick<Admitted, 'grow' | 'shrink'>;
 
 export class NoMemory extends KafkaError {
@@ -75,6 +84,7 @@ export function reserve(messages: readonly ConsumedMessage[], memory: Memory, by
 export class MessagePools {
   readonly #clock: Clock;
   readonly #kept: FairPool;
+  readonly #acknowledgements: FairPool;
   /** The fetch responses that wait for their turn to be unpacked. */
   readonly #packed: FairPool;
   readonly #turns = new KeyedMutex();
@@ -83,12 +93,13 @@ export class MessagePools {
   constructor(maxInFlightBytes: number, clock: Clock) {
     this.#clock = clock;
     this.#kept = new FairPool(Math.max(maxInFlightBytes, MIN_POOL_BYTES));
+    this.#acknowledgements = new FairPool(this.#kept.capacity);
     this.#packed = new FairPool(this.#kept.capacity);
   }
 
   /** Opens an account for one stream, WebSocket or consumer. The caller must close it. */
-  open(client: string): MessageMemory {
-    return new MessageMemory(this.#kept, client, this.#clock);
+  open(client: string, pool: PoolName = 'messages'): MessageMemory {
+    return new MessageMemory(pool === 'messages' ? this.#kept : this.#acknowledgements, client, this.#clock);
   }
 
   /**

@@ -58,10 +58,14 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       params: queueParams,
       response: { 200: { description: 'The queue', ...queueDetails } },
     }),
-    (request): Promise<FromSchema<typeof queueDetails>> =>
-      describeQueue(context.clientOf(request).cluster, request.params.queue, (...queue) =>
+    (request): Promise<FromSchema<typeof queueDetails>> => {
+      const described = describeQueue(context.clientOf(request).cluster, request.params.queue, (...queue) =>
         counts.run(context.poolClientOf(request), () => countDeadLetters(...queue)),
-      ),
+      );
+      // A disconnect does not end the wait for `counts`.
+      context.admitted(request).keepFor(described);
+      return described;
+    },
   );
 
   app.post<QueueRoute & { Body: FromSchema<typeof queueSettings> }>(

@@ -8,7 +8,7 @@ import type { Delivery, Outcome, SettleOptions } from '../../../client/share/loc
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
-import type { MessageMemory } from '../message-memory.ts';
+import { ACKNOWLEDGEMENT_BYTES, type MessageMemory, NoMemory } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
@@ -19,8 +19,8 @@ import { holdLocked, type SharedConsumers, type Subscription } from './shared-co
 
 /** The maximum number of messages per fetch, even if the worker has granted permits for more. */
 const MAX_MESSAGES_PER_FETCH = 500;
-/** Backpressure: stop reading frames while this many responses are pending. */
-const MAX_PENDING_RESPONSES = 1000;
+/** Backpressure: stop reading frames while those that await a response hold this much memory. */
+const MAX_PENDING_BYTES = 1000 * ACKNOWLEDGEMENT_BYTES;
 
 type WorkerFrame =
   | { readonly type: 'permit'; readonly count: number }
@@ -56,6 +56,8 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | '
   readonly format: ValueFormat;
   readonly nodeId: number;
   readonly memory: MessageMemory;
+  /** The account for frames that await a response. The socket is closed if a frame does not fit. */
+  readonly acknowledgements: MessageMemory;
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
 }
@@ -64,7 +66,7 @@ export class WebSocketWorker {
   readonly #options: WebSocketWorkerOptions;
   readonly #receipts: Receipts;
   #permits = 0;
-  #pending = 0;
+  #pendingBytes = 0;
   #wake: () => void = () => {};
 
   constructor(options: WebSocketWorkerOptions) {
@@ -121,12 +123,15 @@ export class WebSocketWorker {
   }
 
   #read(data: Buffer, isBinary: boolean): void {
-    const { socket } = this.#options;
+    const { socket, acknowledgements } = this.#options;
     if (socket.readyState !== socket.OPEN) return;
     try {
       const frame = readFrame(data, isBinary);
       if (frame.type !== 'permit') {
-        void this.#response(frame);
+        // A string can take two bytes per character. Pausing is not enough, because one read can hold 2,000 frames.
+        const bytes = ACKNOWLEDGEMENT_BYTES + 2 * data.length;
+        if (!acknowledgements.grow(bytes)) throw new NoMemory(' by pending acknowledgements');
+        void this.#response(frame, bytes);
         return;
       }
       this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
@@ -137,9 +142,10 @@ export class WebSocketWorker {
   }
 
   /** Responds to an `acknowledge` or `extend` frame. The socket stays open even if the message's lock has been lost. */
-  async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
-    const { socket } = this.#options;
-    if (++this.#pending === MAX_PENDING_RESPONSES) socket.pause();
+  async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>, bytes: number): Promise<void> {
+    const { socket, acknowledgements } = this.#options;
+    this.#pendingBytes += bytes;
+    if (this.#pendingBytes >= MAX_PENDING_BYTES) socket.pause();
     let response: object;
     try {
       const lock = this.#receipts.find(frame.receipt, '');
@@ -151,7 +157,10 @@ export class WebSocketWorker {
       response = { type: 'refused', problem: problemOf(failure) };
     }
     await this.#send({ ...response, receipt: frame.receipt });
-    if (this.#pending-- === MAX_PENDING_RESPONSES) socket.resume();
+    acknowledgements.shrink(bytes);
+    const wasFull = this.#pendingBytes >= MAX_PENDING_BYTES;
+    this.#pendingBytes -= bytes;
+    if (wasFull && this.#pendingBytes < MAX_PENDING_BYTES) socket.resume();
   }
 
   #send(frame: object): Promise<void> {

@@ -1,12 +1,14 @@
 /** Routes for queue workers: receive, acknowledge and extend. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
-import { requestError, throwIfFailed } from '../../../client/errors.ts';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Lock } from '../../../client/share/lock.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
 import { principalName } from '../../../common/security/principal.ts';
 import type { HttpContext } from '../context.ts';
+import { ACKNOWLEDGEMENT_BYTES, NoMemory } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -20,7 +22,7 @@ import {
 } from '../open-api/queues.ts';
 import { documented, failures } from '../open-api/schemas.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
-import { listAsJson } from '../sliced-json.ts';
+import { listAsJson, mapInSlices } from '../sliced-json.ts';
 import { endWith } from '../websocket/frames.ts';
 import { watch } from '../websocket/watch.ts';
 import { Receipts } from './receipts.ts';
@@ -31,6 +33,7 @@ interface QueueRoute {
   Params: FromSchema<typeof queueParams>;
 }
 type Results = FromSchema<typeof receiptResults>;
+type Result = Results['results'][number];
 
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   const { clock, config, executor, origins, scheduler, stopping } = context;
@@ -42,24 +45,37 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   const ownerOf = (request: FastifyRequest<QueueRoute>): string =>
     JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
 
-  /** Calls `act` on the lock of each receipt in the request. Rejects only if `act` fails for every receipt. */
+  /**
+   * Calls `act` on the lock of each distinct receipt in the request. Rejects only if `act` fails for every receipt, or
+   * if there is no memory for the results.
+   */
   async function forEach(
     request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
+    { raw: response }: FastifyReply,
     act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
   ): Promise<Results> {
-    const owner = ownerOf(request);
+    const [owner, given] = [ownerOf(request), request.body.receipts];
+    const memory = context.newMemoryOf(request, 'acknowledgements');
+    if (!memory.grow(ACKNOWLEDGEMENT_BYTES * given.length)) throw new NoMemory(' by pending acknowledgements');
     const errors: KafkaError[] = [];
-    const attempts = request.body.receipts.map(async (receipt) => {
+    const attempt = async (receipt: string): Promise<Result> => {
       try {
         return { receipt, ...(await act(receipts.find(receipt, owner))) };
       } catch (failure) {
-        const error = requestError(failure);
+        const error = toKafkaError(failure);
         errors.push(error);
         return { receipt, error: error.error, errorCode: error.errorCode, detail: error.message };
       }
+    };
+    const attempts = new Map<string, Promise<Result>>();
+    const start = (receipt: string): void => void getOrInsert(attempts, receipt, () => attempt(receipt));
+    const all = mapInSlices(given, start, scheduler).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
+    context.admitted(request).keepFor(all);
+    const results = await all.finally(() => {
+      if (response.destroyed) memory.close();
+      else response.once('close', () => memory.close());
     });
-    const results = await Promise.all(attempts);
-    if (errors.length === results.length) throw errors[0];
+    if (errors.length === attempts.size) throw errors[0];
     return { results };
   }
 
@@ -123,9 +139,9 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         response: results,
       },
     },
-    (request) => {
+    (request, reply) => {
       const { outcome = 'accept', error } = request.body;
-      return forEach(request, (lock) =>
+      return forEach(request, reply, (lock) =>
         lock.settle(outcome, { error, delayMs: request.body.delayMs }).then(() => ({})),
       );
     },
@@ -143,7 +159,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         response: results,
       },
     },
-    (request) => forEach(request, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
+    (request, reply) => forEach(request, reply, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
   );
 
   app.get<QueueRoute & { Querystring: FromSchema<typeof workerQuery> }>(
@@ -166,6 +182,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         scheduler,
         nodeId: config.nodeId,
         memory: context.newMemoryOf(request),
+        acknowledgements: context.newMemoryOf(request, 'acknowledgements'),
         signal: abortSignalOf(socket, stopping),
       };
       const partitions = context.newMemoryOf(request);
@@ -182,6 +199,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         endWith(socket, failure);
       } finally {
         options.memory.close();
+        options.acknowledgements.close();
         partitions.close();
       }
     },

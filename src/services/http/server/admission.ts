@@ -29,8 +29,8 @@ export interface Admitted {
    * reserve more bytes with `grow`.
    */
   last(): void;
-  /** Keeps the reservation until `work` has resolved, even if the request ends earlier. */
-  keepFor(work: Promise<void>): void;
+  /** Keeps the reservation until `work` has settled, even if the request ends earlier. */
+  keepFor(work: Promise<unknown>): void;
   release(): void;
 }
 
@@ -101,7 +101,7 @@ export class Admission {
       last,
       keepFor: (work) => {
         holders++;
-        void work.then(releaseReference);
+        void work.then(releaseReference, releaseReference);
       },
       release: () => {
         if (!isOver) releaseReference();

@@ -152,7 +152,7 @@ export class HttpServer {
         return share;
       },
       admitted: (request) => admitted.get(request)!,
-      newMemoryOf: (request) => pools.open(poolClientOf(request)),
+      newMemoryOf: (request, pool) => pools.open(poolClientOf(request), pool),
       ...accessChecks(broker, (request) => authentication.loginOf(request)),
       schemaRegistry() {
         registry ??= import('../../schema-registry/load.ts').then(
