@@ -43,6 +43,14 @@ describe('validateGroupConfigs', () => {
       { 'errors.deadletterqueue.topic.name': '__dlq' },
       "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'",
     ],
+    [
+      { 'errors.deadletterqueue.topic.name': 'dlq.payments.resolved ' },
+      "errors.deadletterqueue.topic.name: DLQ topic name must not end with '.resolved' or start with 'samsa.retry.'",
+    ],
+    [
+      { 'errors.deadletterqueue.topic.name': 'samsa.retry.payments' },
+      "errors.deadletterqueue.topic.name: DLQ topic name must not end with '.resolved' or start with 'samsa.retry.'",
+    ],
   ])('validates the configs %j with the result %j (null means valid)', (configs, message) => {
     expect(refusal(configs)).toBe(message);
   });

@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import * as groupConfig from '../../../src/broker/config/group-config.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
@@ -326,3 +327,19 @@ it.each([
     expect(await scene.completed()).toBe(1);
   }),
 );
+
+it("the broker does not create another queue's topic of resolved letters for dead letters", () => {
+  // Apache Kafka accepts this config, so a broker can find it in the metadata.
+  const validate = vi.spyOn(groupConfig, 'validateGroupConfigs').mockImplementation(() => {});
+  onTestFinished(() => validate.mockRestore());
+  const group = { 'errors.deadletterqueue.topic.name': 'dlq.payments.resolved' };
+  return Scene.of({ group, broker: { 'errors.deadletterqueue.auto.create.topics.enable': 'true' } }, async (scene) => {
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(2000);
+    expect(await scene.read('dlq.payments.resolved')).toEqual([]);
+    expect(await scene.completed()).toBe(1);
+  });
+});
