@@ -1,4 +1,5 @@
 /** The record headers that the broker adds to a dead-lettered record. */
+import { RETRY_TOPIC_PREFIX } from './scheduling.ts';
 
 /**
  * The prefix of Kafka's dead-letter headers (KIP-1191). It is followed by `topic`, `partition`, `offset`, `group`,
@@ -16,6 +17,15 @@ export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
 /** Appended to a dead-letter topic's name, for the topic that tracks which letters were retried or discarded. */
 export const RESOLVED_TOPIC_SUFFIX = '.resolved';
+
+/**
+ * Returns why a topic cannot take dead letters, if its name is that of a queue's state or retries. The broker writes
+ * dead letters without an ACL check, so they could otherwise be used to forge those records.
+ */
+export function reservedNameProblem(topic: string): string | undefined {
+  if (!topic.endsWith(RESOLVED_TOPIC_SUFFIX) && !topic.startsWith(RETRY_TOPIC_PREFIX)) return undefined;
+  return `DLQ topic name must not end with '${RESOLVED_TOPIC_SUFFIX}' or start with '${RETRY_TOPIC_PREFIX}'`;
+}
 
 /** Error messages are truncated to this length. */
 export const MAX_ERROR_LENGTH = 1000;

@@ -2,6 +2,7 @@
  * Defines the group configs (KIP-1240): the allowed keys, their defaults, and the limits that the broker imposes on
  * them.
  */
+import { reservedNameProblem } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -115,6 +116,8 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   if (configs.get(DEAD_LETTERS)?.trim().startsWith('__')) {
     throw invalid(`${DEAD_LETTERS}: DLQ topic name must not start with '__'`);
   }
+  const problem = reservedNameProblem(configs.get(DEAD_LETTERS)?.trim() ?? '');
+  if (problem !== undefined) throw invalid(`${DEAD_LETTERS}: ${problem}`);
 }
 
 function parse(name: string, text: string): void {

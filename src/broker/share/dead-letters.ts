@@ -5,6 +5,7 @@ import {
   DLQ_HEADER_PREFIX,
   ERROR_HEADER,
   isDeadLetterHeader,
+  reservedNameProblem,
   TIMESTAMP_HEADER,
 } from '../../../protocol/dead-letters.ts';
 import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -198,6 +199,8 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
       `the dead-letter topic name ${topic} must start with ${prefix} (the broker's ${PREFIX})`,
     );
   }
+  const problem = reservedNameProblem(topic);
+  if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `${topic}: ${problem}`);
   if (!image().topicsByName.has(topic)) {
     if (settings().value(AUTO_CREATE) !== true) {
       const fix = `Create it with ${ENABLE}=true, or set the broker's ${AUTO_CREATE}=true.`;
