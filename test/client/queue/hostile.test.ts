@@ -1,10 +1,11 @@
 /** The records in a queue's auxiliary topics are untrusted input. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { resolvedRecord, unresolved } from '../../../src/client/share/dead-letter-log.ts';
+import * as offsets from '../../../src/client/share/share-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startBroker } from '../../../src/index.ts';
@@ -115,4 +116,25 @@ test.each([
   const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
   await broker.produce('dlq.jobs', { headers });
   await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/queue jobs has not completed .* 0 retried/);
+});
+
+test("dead letters from many partitions do not each cost a description of all the queue's partitions", async () => {
+  const broker = await startBroker({ topics: { jobs: 8 } });
+  onTestFinished(() => broker.close());
+  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  await jobs.add('first');
+  const worker = jobs.process(() => {});
+  await broker.waitForQueue('jobs', POLL_TIMEOUT_MS);
+  await worker.close();
+  for (let partition = 0; partition < 8; partition++) {
+    const origin = { group: 'jobs', topic: 'jobs', partition: `${partition}`, offset: '0' };
+    const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
+    await broker.produce('dlq.jobs', { headers });
+  }
+  const shareOffsets = vi.spyOn(offsets, 'shareOffsets');
+  onTestFinished(() => shareOffsets.mockRestore());
+  expect(await jobs.deadLetters()).toHaveLength(8);
+  const described = (await Promise.all(shareOffsets.mock.results.map(({ value }) => value))).flat();
+  expect(described.length).toBeGreaterThan(0);
+  expect(described.length).toBeLessThanOrEqual(3 * 8);
 });
