@@ -415,7 +415,7 @@ class Originals {
     const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
     const [stored] = exists ? await boundsOf(this.#cluster, [origin]) : [];
     // Read the lag after the end offset, so that records that arrive in between cannot count as received.
-    const found = (await shareOffsets(this.#cluster, this.#queue)).find((each) => partitionName(each) === name);
+    const [found] = await shareOffsets(this.#cluster, this.#queue, undefined, origin);
     const { offset = null, lag = null } = found ?? {};
     const bounds = stored && {
       stored,
