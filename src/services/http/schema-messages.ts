@@ -4,11 +4,11 @@ import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import { type ConsumedMessage, keptBytes, type Message } from '../../client/messages.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../schema-registry/wire.ts';
 import type { HttpContext } from './context.ts';
-import { keptBytes, NoMemory } from './message-memory.ts';
+import { NoMemory } from './message-memory.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
 /**

@@ -1,10 +1,10 @@
 /** Scans a topic for messages that match a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ConsumedMessage } from '../../../client/messages.ts';
+import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/scheduler.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { detach, keptBytes, NoMemory } from '../message-memory.ts';
+import { detach, NoMemory } from '../message-memory.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
 import type { MessageReader, ReadLimits } from '../topic-reader.ts';
