@@ -194,6 +194,42 @@ it('a request cannot make a leader describe a partition many times', () =>
     expect((await describe(group(3000))).errorCode).toBe(ErrorCode.INVALID_REQUEST);
   }));
 
+/** Makes each read of share state take a second. Returns a function that counts the reads that have started. */
+function slowStateReads(scene: Scene): () => number {
+  const { read, readSummary } = ClusterPersister.prototype;
+  const reads = vi.spyOn(ClusterPersister.prototype, 'read');
+  reads.mockImplementation(async function (this: ClusterPersister, ...args) {
+    await scene.world.sleep(1000);
+    return read.apply(this, args);
+  });
+  onTestFinished(() => reads.mockRestore());
+  const summaries = vi.spyOn(ClusterPersister.prototype, 'readSummary');
+  summaries.mockImplementation(async function (this: ClusterPersister, ...args) {
+    await scene.world.sleep(1000);
+    return readSummary.apply(this, args);
+  });
+  onTestFinished(() => summaries.mockRestore());
+  return () => reads.mock.calls.length + summaries.mock.calls.length;
+}
+
+it.each([true, false])('a client describes offsets one at a time, and only while connected (asksLeader=%s)', (asks) =>
+  Scene.of({}, async (scene) => {
+    const [first, gone, last] = [await scene.member(), await scene.member(), await scene.member()];
+    const readCount = slowStateReads(scene);
+    const groups = [{ groupId: GROUP, topics: [{ topicName: TOPIC, partitions: [0] }] }];
+    const errorCodes: Promise<number | null>[] = [];
+    for (const { link } of [first, gone, last]) {
+      const response = link.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups, asksLeader: asks });
+      errorCodes.push(response.then((each) => each.groups[0]!.topics[0]!.partitions[0]!.errorCode).catch(() => null));
+      await scene.world.sleep(100);
+    }
+    expect(readCount()).toBe(1);
+    gone.link.close();
+    expect(await Promise.all(errorCodes)).toEqual([ErrorCode.NONE, null, ErrorCode.NONE]);
+    expect(readCount()).toBe(2);
+  }),
+);
+
 describe('record acquisition', () => {
   it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
