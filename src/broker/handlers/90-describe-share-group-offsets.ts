@@ -3,6 +3,7 @@
 import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import { deliveriesIn } from '../share/deliveries.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -33,7 +34,7 @@ export const describeShareGroupOffsets = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     if (request.asksLeader && request.groups.length > 1) throw tooManyForLeader();
-    const groups = request.groups.map(async ({ groupId, topics }) => {
+    const describeGroup = async ({ groupId, topics }: (typeof request.groups)[number]) => {
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
         if (request.asksLeader)
@@ -43,8 +44,18 @@ export const describeShareGroupOffsets = handler({
         const { errorCode, message } = toKafkaError(failure);
         return { groupId, errorCode, errorMessage: message };
       }
+    };
+    let isGone = false;
+    const stopWatching = context.onDisconnect(() => {
+      isGone = true;
     });
-    return { groups: await Promise.all(groups) };
+    return broker.shares.stateReads.run(poolClientOf(context), async () => {
+      // A series of requests that need no I/O would otherwise never yield.
+      await nextTurn(broker.shares.ports.clock);
+      stopWatching();
+      if (isGone) throw new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected');
+      return { groups: await Promise.all(request.groups.map(describeGroup)) };
+    });
   },
 
   failed: ({ groups }, { errorCode, message }) => ({
@@ -111,14 +122,12 @@ async function describeLed(
   };
   // Remove duplicate partitions, because describing a partition requires a scan of its in-flight records.
   const byName = new Map(requested.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
-  const describeAll = () =>
-    Promise.all(
-      [...byName].map(async ([topicName, partitions]) => ({
-        topicName,
-        partitions: await Promise.all(partitions.map((partition) => describeOne(topicName, partition))),
-      })),
-    );
-  return withStates ? broker.shares.stateReads.run(client, describeAll) : describeAll();
+  return Promise.all(
+    [...byName].map(async ([topicName, partitions]) => ({
+      topicName,
+      partitions: await Promise.all(partitions.map((partition) => describeOne(topicName, partition))),
+    })),
+  );
 }
 
 async function topicsWithState(groupId: string, { groups, image }: BrokerContext): Promise<Topic[]> {

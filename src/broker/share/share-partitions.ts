@@ -31,7 +31,7 @@ export interface ServedGroup extends ShareGroup {
 export class SharePartitions {
   readonly ports: SharePorts;
   readonly sessions: ShareSessions;
-  /** Lets each client collect the record states of one request at a time, because they can take tens of megabytes. */
+  /** Serves one DescribeShareGroupOffsets per client at a time, because each can take tens of megabytes. */
   readonly stateReads = new KeyedMutex();
   readonly #options: SharePartitionsOptions;
   readonly #groups = new Map<string, ServedGroup>();
