@@ -230,6 +230,24 @@ it.each([true, false])('a client describes offsets one at a time, and only while
   }),
 );
 
+it('a load of share state is charged until it ends, even if its session has ended', () =>
+  Scene.of({}, async (scene) => {
+    const open = vi.spyOn(SharePartitions.prototype, 'open');
+    onTestFinished(() => open.mockRestore());
+    await scene.produce(1);
+    const [gone, next] = [await scene.member(), await scene.member()];
+    const readCount = slowStateReads(scene);
+    gone.fetch().catch(() => {});
+    await scene.world.sleep(100);
+    gone.link.close();
+    await scene.world.sleep(100);
+    (open.mock.contexts[0] as SharePartitions).loads.capacity = 1;
+    expect(partitionsOf(await next.fetch())[0]!.errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    expect(readCount()).toBe(1);
+    await scene.world.sleep(2000);
+    expect(await next.take({ maxWaitMs: 5000 })).toBe('0-0#1');
+  }));
+
 describe('record acquisition', () => {
   it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
