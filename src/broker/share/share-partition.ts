@@ -109,18 +109,18 @@ export class SharePartition {
 
   /**
    * Call this when a session starts using the share partition. It loads the persisted state or, if that is already
-   * loaded, checks that it was not altered while the group had no session.
+   * loaded, checks that it was not altered while the group had no session. Returns the load if it has started one.
    */
-  open(): void {
+  open(): Promise<void> | undefined {
     // Do not reload while members hold locks, because a failed load would discard those locks. If the state was
     // altered, the next write will detect it anyway.
     const mustCheck = this.#mayBeStale && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
     this.#mayBeStale = false;
-    if (this.#isWanted && !mustCheck) return;
+    if (this.#isWanted && !mustCheck) return undefined;
     this.#isWanted = true;
-    if (this.#isLoading) return;
+    if (this.#isLoading) return undefined;
     this.#isLoading = true;
-    this.#load().then(
+    return this.#load().then(
       () =>
         this.#inTurn(() => {
           this.#isLoading = false;
