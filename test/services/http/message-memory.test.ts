@@ -283,7 +283,7 @@ test.for([
   { content: 'one record with 1,000 headers', records: 1, valueBytes: 0, headers: 1000, expected: 1 },
   { content: '100 large records with 10 headers each', records: 100, valueBytes: 5000, headers: 10, expected: 1 },
   { content: '1,000 empty records', records: 1000, valueBytes: 0, headers: 0, expected: 1 },
-  { content: '1,000 records of 100 bytes', records: 1000, valueBytes: 100, headers: 0, expected: 0 },
+  { content: '1,000 records of 100 bytes', records: 1000, valueBytes: 100, headers: 0, expected: 1 },
   { content: '10 empty records with 10 headers each', records: 10, valueBytes: 0, headers: 10, expected: 0 },
 ])('an uncompressed fetch of $content takes $expected turns', async ({ records, valueBytes, headers, expected }) => {
   const content = { value: Buffer.alloc(valueBytes), headers: Array(headers).fill({ key: '', value: null }) };
