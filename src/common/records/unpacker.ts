@@ -15,8 +15,8 @@ import { OBJECT_BYTES } from './scan-budget.ts';
 
 /** An uncompressed batch up to this size is read in full, without first extracting the requested records from it. */
 const HARMLESS_BYTES = 16 * 1024;
-/** This many headers and tiny records, about 64 KB once decoded, need no turn. */
-const HARMLESS_OBJECTS = 256;
+/** An uncompressed response up to this size needs no turn. It has at most 500 headers, or 140 KB once decoded. */
+const TURNLESS_BYTES = 1024;
 /** The `maxObjects` of a queue's reads. A broker copies the records and headers of one such read in one step. */
 export const QUEUE_MAX_OBJECTS = 8192;
 /**
@@ -31,28 +31,16 @@ const MAX_TOO_LARGE = 4;
  */
 export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>) => Promise<T>;
 
-/** Runs `work`, which unpacks the given fetched batches. If they may expand in memory, waits for a turn first. */
+/** Runs `work`, which unpacks the given fetched batches. Waits for a turn first, unless they are small and uncompressed. */
 export function inTurn<T>(turn: UnpackingTurn | undefined, fetched: readonly Buffer[], work: () => Promise<T>) {
-  if (turn === undefined || !mayExpand(fetched)) return work();
-  return turn(
-    fetched.reduce((sum, { length }) => sum + length, 0),
-    work,
-  );
+  const packedBytes = fetched.reduce((sum, { length }) => sum + length, 0);
+  if (turn === undefined || (packedBytes <= TURNLESS_BYTES && !fetched.some(mayBeCompressed))) return work();
+  return turn(packedBytes, work);
 }
 
-/** Whether any batch is compressed, or there are many headers or tiny records, whose objects outweigh their bytes. */
-function mayExpand(fetched: readonly Buffer[]): boolean {
-  let smallObjects = 0;
+function mayBeCompressed(bytes: Buffer): boolean {
   try {
-    for (const bytes of fetched) {
-      for (const batch of batches(bytes)) {
-        if (batch.compression !== 'none' || batch.magic < 2) return true;
-        for (const cursor = new RecordCursor(batch); cursor.next(); ) {
-          smallObjects += cursor.end - cursor.start < OBJECT_BYTES ? cursor.objects : cursor.objects - 1;
-          if (smallObjects > HARMLESS_OBJECTS) return true;
-        }
-      }
-    }
+    for (const batch of batches(bytes)) if (batch.compression !== 'none') return true;
     return false;
   } catch {
     // The reader reports the damage when it reaches it.
