@@ -370,3 +370,22 @@ test("a WebSocket worker's frames are charged until their responses have been se
   expect(await responseTo('x'.repeat(15_900))).toBe('refused 400');
   await expect.poll(other.isEmpty).toBe(true);
 });
+
+test("a worker's acknowledgement does not wait for its client's other reads", async () => {
+  const http = await holding([LARGE, LARGE]);
+  const turnOf = vi.spyOn(MessagePools.prototype, 'turnOf');
+  const [{ receipt }] = (await http.call('POST', RECEIVE)).body.messages;
+  let resume = (): void => {};
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  onTestFinished(() => resume());
+  const slowRead = (turnOf.mock.results[0]!.value as UnpackingTurn)(0, () => resumed);
+  const grow = vi.spyOn(MessageMemory.prototype, 'grow');
+  const second = http.call('POST', RECEIVE);
+  await expect.poll(() => grow.mock.calls.length).toBeGreaterThan(0);
+  expect((await http.call('POST', '/queues/t/acknowledge', { receipts: [receipt] })).status).toBe(200);
+  resume();
+  await slowRead;
+  expect((await second).body.messages).toMatchObject([{ offset: 1, deliveryCount: 1 }]);
+});
