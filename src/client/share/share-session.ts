@@ -33,6 +33,8 @@ const MAX_BYTES = 1024 * 1024;
 const BUDGET_BYTES = 32 * 1024 * 1024;
 /** The limit in a broker process, which runs the sessions of many users. */
 const SHARED_BUDGET_BYTES = 4 * 1024 * 1024;
+/** How long a fetch waits for its `UnpackingTurn`. The session cannot acknowledge or renew in the meantime. */
+const MAX_TURN_WAIT_MS = 2000;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 /** The backoff for an acknowledgement that the broker has no room for. It does not hold up other acknowledgements. */
@@ -264,6 +266,7 @@ export class ShareSession {
       unpackingTurn,
       this.#packed.map(({ batches }) => batches),
       unpack,
+      MAX_TURN_WAIT_MS,
     ).catch((failure: unknown) => void requestError(failure));
     // A broker keeps no batches for a later fetch, because nobody would be charged for them.
     for (const { records } of this.#packed.splice(0)) for (const { lock } of records) lock.releaseUnused();

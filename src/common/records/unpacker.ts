@@ -27,15 +27,20 @@ const MAX_TOO_LARGE = 4;
 
 /**
  * Runs `work`, which unpacks a fetch response of `packedBytes`, once the reader's turn has come. Rejects with
- * BROKER_NOT_AVAILABLE if too many responses are waiting.
+ * BROKER_NOT_AVAILABLE if too many responses are waiting, or if the turn has not come within `maxWaitMs`.
  */
-export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>) => Promise<T>;
+export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>, maxWaitMs?: number) => Promise<T>;
 
 /** Runs `work`, which unpacks the given fetched batches. Waits for a turn first, unless they are small and uncompressed. */
-export function inTurn<T>(turn: UnpackingTurn | undefined, fetched: readonly Buffer[], work: () => Promise<T>) {
+export function inTurn<T>(
+  turn: UnpackingTurn | undefined,
+  fetched: readonly Buffer[],
+  work: () => Promise<T>,
+  maxWaitMs?: number,
+) {
   const packedBytes = fetched.reduce((sum, { length }) => sum + length, 0);
   if (turn === undefined || (packedBytes <= TURNLESS_BYTES && !fetched.some(mayBeCompressed))) return work();
-  return turn(packedBytes, work);
+  return turn(packedBytes, work, maxWaitMs);
 }
 
 function mayBeCompressed(bytes: Buffer): boolean {

@@ -7,6 +7,7 @@ import { type ConsumedMessage, keptBytes } from '../../client/messages.ts';
 import { KeyedMutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { UnpackingTurn } from '../../common/records/unpacker.ts';
@@ -107,13 +108,20 @@ export class MessagePools {
    * client unpacks one fetch at a time, and the result is charged before the next fetch has been unpacked.
    */
   turnOf(client: string): UnpackingTurn {
-    return async (packedBytes, work) => {
+    return async (packedBytes, work, maxWaitMs) => {
       const memory = new MessageMemory(this.#packed, client, this.#clock);
       if (!memory.grow(packedBytes)) throw new NoMemory();
-      // Each read begins its own time slice, so a series of short reads would otherwise never yield.
-      const yieldAndWork = () => nextTurn(this.#clock).then(work);
+      const late = new AbortController();
+      const giveUp = (): void => late.abort(new KafkaError('BROKER_NOT_AVAILABLE', 'too many reads are waiting'));
+      const timer = maxWaitMs === undefined ? undefined : this.#clock.after(maxWaitMs, giveUp);
+      const yieldAndWork = () => {
+        timer?.cancel();
+        // Each read begins its own time slice, so a series of short reads would otherwise never yield.
+        return nextTurn(this.#clock).then(work);
+      };
       try {
-        return await this.#turns.run(client, () => this.#unpacking.run(undefined, yieldAndWork));
+        const result = this.#turns.run(client, () => this.#unpacking.run(late.signal, yieldAndWork));
+        return await unlessAborted(result, late.signal);
       } finally {
         memory.close();
       }
