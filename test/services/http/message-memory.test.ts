@@ -1,4 +1,5 @@
 /** Every API charges the messages that it holds to their client, and gives that memory back (ADR 0149). */
+import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -12,6 +13,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
 import { inTurn, type UnpackingTurn } from '../../../src/common/records/unpacker.ts';
 import { MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
+import { Receipts } from '../../../src/services/http/queues/receipts.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import * as api from '../../support/apis.ts';
 import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';
@@ -388,4 +390,31 @@ test("a worker's acknowledgement does not wait for its client's other reads", as
   resume();
   await slowRead;
   expect((await second).body.messages).toMatchObject([{ offset: 1, deliveryCount: 1 }]);
+});
+
+test('a WebSocket worker can acknowledge all its jobs while others have filled the pool', async () => {
+  const http = await holding(Array(20).fill('a'));
+  const other = await otherClient(http, 'acknowledgements');
+  const client = await Client.open(`${http.url}/queues/t/ws`);
+  await client.until(({ type }) => type === 'ready');
+  client.send({ type: 'permit', count: 20 });
+  const jobs = await client.next(20);
+  other.fill();
+  // Each of these frames is too large for a socket's own memory.
+  client.send(...jobs.map(({ receipt }) => ({ type: 'acknowledge', receipt, error: 'x'.repeat(15_900) })));
+  for (const _ of jobs) expect(await client.next()).toMatchObject([{ type: 'acknowledged' }]);
+});
+
+test('receipts that have all failed are not charged while their response waits behind another', async () => {
+  const http = await holding([]);
+  const other = await otherClient(http, 'acknowledgements');
+  const find = vi.spyOn(Receipts.prototype, 'find');
+  const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  const body = JSON.stringify({ receipts: Array(100).fill('') });
+  const headers = `host: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`;
+  socket.write(`GET /consume?topic=t&wait=${HTTP_NEVER_MS} HTTP/1.1\r\nhost: localhost\r\n\r\n`);
+  socket.write(`POST /queues/t/extend HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+  await expect.poll(() => find.mock.calls.length).toBe(1);
+  await expect.poll(other.isEmpty).toBe(true);
 });
