@@ -27,8 +27,8 @@ const POLL_MS = 250;
 export const ACKNOWLEDGEMENT_BYTES = 2048;
 
 /**
- * Acknowledgements have a pool of their own, because they are what frees the other. A lock is charged more than two
- * acknowledgements, so a worker has room to extend and acknowledge all its locks at once.
+ * Acknowledgements have a pool of their own, because they are what frees the other. Anyone can fill it with invalid
+ * receipts, so a WebSocket worker falls back on the other pool for the locks that it holds.
  */
 export type PoolName = 'messages' | 'acknowledgements';
 
@@ -156,6 +156,11 @@ export class MessageMemory implements Memory {
     this.#neededBytes = fits ? 0 : bytes;
     if (fits) this.#change(bytes);
     return fits;
+  }
+
+  /** Like `grow`, but even if the bytes do not fit. The caller must limit them in another way. */
+  take(bytes: number): void {
+    if (!this.#isClosed) this.#change(bytes);
   }
 
   shrink(bytes: number): void {

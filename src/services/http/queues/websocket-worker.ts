@@ -3,6 +3,7 @@
  * disconnects.
  */
 import type { WebSocket } from 'ws';
+import { MAX_ERROR_LENGTH } from '../../../../protocol/dead-letters.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
@@ -26,6 +27,7 @@ type WorkerFrame =
   | { readonly type: 'permit'; readonly count: number }
   | ({ readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome } & SettleOptions)
   | { readonly type: 'extend'; readonly receipt: string };
+type LockFrame = Exclude<WorkerFrame, { type: 'permit' }>;
 
 const form = (type: string, properties: object, required: string) => ({
   properties: { type: { const: type }, ...properties },
@@ -56,7 +58,7 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | '
   readonly format: ValueFormat;
   readonly nodeId: number;
   readonly memory: MessageMemory;
-  /** The account for frames that await a response. The socket is closed if a frame does not fit. */
+  /** The account for frames that await a response. */
   readonly acknowledgements: MessageMemory;
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
@@ -65,6 +67,8 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | '
 export class WebSocketWorker {
   readonly #options: WebSocketWorkerOptions;
   readonly #receipts: Receipts;
+  /** The type and receipt of each pending frame that is charged to `memory`. */
+  readonly #overflow = new Set<string>();
   #permits = 0;
   #pendingBytes = 0;
   #wake: () => void = () => {};
@@ -130,8 +134,8 @@ export class WebSocketWorker {
       if (frame.type !== 'permit') {
         // A string can take two bytes per character. Pausing is not enough, because one read can hold 2,000 frames.
         const bytes = ACKNOWLEDGEMENT_BYTES + 2 * data.length;
-        if (!acknowledgements.grow(bytes)) throw new NoMemory(' by pending acknowledgements');
-        void this.#response(frame, bytes);
+        if (acknowledgements.grow(bytes)) void this.#response(frame, acknowledgements, bytes);
+        else this.#respondWithoutRoom(frame);
         return;
       }
       this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
@@ -141,9 +145,28 @@ export class WebSocketWorker {
     }
   }
 
+  /**
+   * Accepts one frame of each type per held lock. It is charged like a message, so that it holds up further deliveries.
+   * @throws NoMemory for any other frame
+   */
+  #respondWithoutRoom(frame: LockFrame): void {
+    const { memory } = this.#options;
+    const key = `${frame.type} ${frame.receipt}`;
+    if (!this.#receipts.has(frame.receipt) || this.#overflow.has(key))
+      throw new NoMemory(' by pending acknowledgements');
+    const given = frame.type === 'acknowledge' ? frame.error : undefined;
+    // Copy the text, because a slice keeps the whole string in memory.
+    const error = given && Buffer.from(given.slice(0, MAX_ERROR_LENGTH)).toString();
+    const bytes = ACKNOWLEDGEMENT_BYTES + 2 * (error?.length ?? 0);
+    const shortened: LockFrame = frame.type === 'acknowledge' ? { ...frame, error } : frame;
+    memory.take(bytes);
+    this.#overflow.add(key);
+    void this.#response(shortened, memory, bytes).then(() => this.#overflow.delete(key));
+  }
+
   /** Responds to an `acknowledge` or `extend` frame. The socket stays open even if the message's lock has been lost. */
-  async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>, bytes: number): Promise<void> {
-    const { socket, acknowledgements } = this.#options;
+  async #response(frame: LockFrame, account: MessageMemory, bytes: number): Promise<void> {
+    const { socket } = this.#options;
     this.#pendingBytes += bytes;
     if (this.#pendingBytes >= MAX_PENDING_BYTES) socket.pause();
     let response: object;
@@ -157,7 +180,7 @@ export class WebSocketWorker {
       response = { type: 'refused', problem: problemOf(failure) };
     }
     await this.#send({ ...response, receipt: frame.receipt });
-    acknowledgements.shrink(bytes);
+    account.shrink(bytes);
     const wasFull = this.#pendingBytes >= MAX_PENDING_BYTES;
     this.#pendingBytes -= bytes;
     if (wasFull && this.#pendingBytes < MAX_PENDING_BYTES) socket.resume();

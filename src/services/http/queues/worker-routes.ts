@@ -72,7 +72,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     const all = mapInSlices(given, start, scheduler).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
     context.admitted(request).keepFor(all);
     const results = await all.finally(() => {
-      if (response.destroyed) memory.close();
+      if (response.destroyed || errors.length === attempts.size) memory.close();
       else response.once('close', () => memory.close());
     });
     if (errors.length === attempts.size) throw errors[0];
