@@ -343,3 +343,17 @@ it("the broker does not create another queue's topic of resolved letters for dea
     expect(await scene.completed()).toBe(1);
   });
 });
+
+it('a dead-letter topic that already has a reserved name still gets letters', () => {
+  const validate = vi.spyOn(groupConfig, 'validateGroupConfigs').mockImplementation(() => {});
+  onTestFinished(() => validate.mockRestore());
+  return Scene.of({ group: { 'errors.deadletterqueue.topic.name': 'dlq.tickets.resolved' } }, async (scene) => {
+    await scene.createTopic('dlq.tickets.resolved', ENABLED);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(2000);
+    expect(await scene.read('dlq.tickets.resolved')).toHaveLength(1);
+  });
+});

@@ -381,3 +381,13 @@ test('a description that is still waiting keeps its http.max.in.flight.requests 
   rejections[0]!(new KafkaError('NETWORK_EXCEPTION', 'the client was closed'));
   await expect.poll(status).toBe(200);
 });
+
+test.for([
+  { name: 'is reserved', topic: 'dlq.tickets.resolved', detail: "must not end with '.resolved'" },
+  { name: 'leaves no room for .resolved', topic: 'dlq.'.padEnd(241, 'x'), detail: 'at most 240' },
+])('a dead-letter topic whose name $name is refused before it is created', async ({ topic, detail }) => {
+  const http = await startHttp();
+  const { status, body } = await http.call('POST', '/queues/jobs/settings', { deadLetterTopic: topic });
+  expect([status, body.detail]).toEqual([400, expect.stringContaining(detail)]);
+  expect((await http.call('GET', `/topics/${topic}`)).status).toBe(404);
+});
