@@ -199,9 +199,10 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
       `the dead-letter topic name ${topic} must start with ${prefix} (the broker's ${PREFIX})`,
     );
   }
-  const problem = reservedNameProblem(topic);
-  if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `${topic}: ${problem}`);
   if (!image().topicsByName.has(topic)) {
+    // An existing topic is protected by `ENABLE`, which a queue's own topics do not have.
+    const problem = reservedNameProblem(topic);
+    if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `${topic}: ${problem}`);
     if (settings().value(AUTO_CREATE) !== true) {
       const fix = `Create it with ${ENABLE}=true, or set the broker's ${AUTO_CREATE}=true.`;
       throw new KafkaError('INVALID_CONFIG', `the topic ${topic} does not exist. ${fix}`);

@@ -1,5 +1,6 @@
 /** Queue settings are stored as share group configs, so they apply to workers in any language. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { MAX_SCHEDULE_MS } from '../../../protocol/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -15,6 +16,8 @@ export const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
+/** Topic names have at most 249 characters, and the topic of resolved letters adds a suffix. */
+const MAX_DEAD_LETTER_NAME = 249 - RESOLVED_TOPIC_SUFFIX.length;
 /** How many times, and at what interval, to check whether a broker has applied a config change. */
 const CHECKS = 50;
 const CHECK_INTERVAL_MS = 20;
@@ -262,11 +265,13 @@ function configsOf(settings: QueueSettings): Map<string, string> {
  * Validates the dead-letter topic up front: if it is unsuitable, brokers only log an error and drop the dead letters.
  */
 async function prepareDeadLetters(cluster: Cluster, name: string, sources: readonly string[]): Promise<void> {
+  const problem = reservedNameProblem(name);
+  if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}': ${problem}`);
   await checkPrefix(cluster, name);
   const resource = { type: ConfigResourceType.TOPIC, name };
   const { topics } = await cluster.metadata([name]);
-  if (topics[0]?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) {
-    const rule = 'use at most 249 letters, digits, periods, underscores and hyphens';
+  if (topics[0]?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION || name.length > MAX_DEAD_LETTER_NAME) {
+    const rule = `use at most ${MAX_DEAD_LETTER_NAME} letters, digits, periods, underscores and hyphens`;
     throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}' is not a valid topic name: ${rule}`);
   }
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
