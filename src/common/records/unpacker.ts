@@ -31,7 +31,7 @@ const MAX_TOO_LARGE = 4;
  */
 export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>, maxWaitMs?: number) => Promise<T>;
 
-/** Runs `work`, which unpacks the given fetched batches. Waits for a turn first, unless they are small and uncompressed. */
+/** Runs `work`, which unpacks the given fetched batches. Waits for a turn unless they are small and uncompressed. */
 export function inTurn<T>(
   turn: UnpackingTurn | undefined,
   fetched: readonly Buffer[],
