@@ -418,3 +418,12 @@ test('receipts that have all failed are not charged while their response waits b
   await expect.poll(() => find.mock.calls.length).toBe(1);
   await expect.poll(other.isEmpty).toBe(true);
 });
+
+test('an unexpected exception in one of several acknowledgements fails the request', async () => {
+  const http = await holding(['a', 'b']);
+  const received: { receipt?: string }[] = [];
+  await poll(http, 'POST', RECEIVE, received);
+  vi.spyOn(Lock.prototype, 'settle').mockRejectedValueOnce(new TypeError('a bug'));
+  const receipts = received.map(({ receipt }) => receipt);
+  expect((await http.call('POST', '/queues/t/acknowledge', { receipts })).status).toBe(500);
+});
