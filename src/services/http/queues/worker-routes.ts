@@ -1,7 +1,7 @@
 /** Routes for queue workers: receive, acknowledge and extend. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { throwIfFailed } from '../../../client/errors.ts';
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { requestError, throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Lock } from '../../../client/share/lock.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -62,13 +62,15 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       try {
         return { receipt, ...(await act(receipts.find(receipt, owner))) };
       } catch (failure) {
-        const error = toKafkaError(failure);
+        const error = requestError(failure);
         errors.push(error);
         return { receipt, error: error.error, errorCode: error.errorCode, detail: error.message };
       }
     };
     const attempts = new Map<string, Promise<Result>>();
-    const start = (receipt: string): void => void getOrInsert(attempts, receipt, () => attempt(receipt));
+    // An unexpected exception is thrown by `all`, which may subscribe only in a later slice.
+    const start = (receipt: string): void =>
+      void getOrInsert(attempts, receipt, () => attempt(receipt)).catch(() => {});
     const all = mapInSlices(given, start, scheduler).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
     context.admitted(request).keepFor(all);
     const results = await all.finally(() => {
