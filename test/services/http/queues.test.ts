@@ -389,5 +389,5 @@ test.for([
   const http = await startHttp();
   const { status, body } = await http.call('POST', '/queues/jobs/settings', { deadLetterTopic: topic });
   expect([status, body.detail]).toEqual([400, expect.stringContaining(detail)]);
-  expect((await http.call('GET', `/topics/${topic}`)).status).toBe(404);
+  expect((await http.call('GET', `/consume?topic=${topic}`)).status).toBe(404);
 });
