@@ -7,7 +7,7 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
-import { inTurn, Unpacker } from '../common/records/unpacker.ts';
+import { inTurn, TurnRefused, Unpacker, type UnpackingTurn } from '../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -163,6 +163,21 @@ async function fetchFrom(
   options: FetchOptions,
   passedOver: Map<number, string>,
 ): Promise<FetchedPartition[]> {
+  const turn = cluster.ports.unpackingTurn;
+  const fetched = await fetchAndUnpack(cluster, leader, options, passedOver, turn);
+  if (turn === undefined || !fetched.some(({ error }) => error instanceof TurnRefused)) return fetched;
+  // The response had no room to wait. Wait without it, and fetch again in the turn, but less, because others are waiting.
+  const again = { ...options, maxWaitMs: 0, maxBytes: Math.min(options.maxBytes ?? Infinity, DEFAULT_MAX_BYTES) };
+  return turn(0, () => fetchAndUnpack(cluster, leader, again, passedOver, undefined));
+}
+
+async function fetchAndUnpack(
+  cluster: Cluster,
+  leader: number,
+  options: FetchOptions,
+  passedOver: Map<number, string>,
+  unpackingTurn: UnpackingTurn | undefined,
+): Promise<FetchedPartition[]> {
   const { partitions: led, maxBytes = DEFAULT_MAX_BYTES, maxWaitMs = 0, minBytes = 1, signal } = options;
   const body = {
     maxWaitMs,
@@ -214,7 +229,7 @@ async function fetchFrom(
       return fetched;
     };
     const packed = responses.flatMap(({ each }) => each.records ?? []);
-    return await inTurn(cluster.ports.unpackingTurn, packed, unpack);
+    return await inTurn(unpackingTurn, packed, unpack);
   } catch (failure) {
     signal?.throwIfAborted();
     const error = requestError(failure);

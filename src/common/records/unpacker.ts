@@ -25,9 +25,15 @@ export const QUEUE_MAX_OBJECTS = 8192;
  */
 const MAX_TOO_LARGE = 4;
 
+export class TurnRefused extends KafkaError {
+  constructor() {
+    super('BROKER_NOT_AVAILABLE', 'too many reads are waiting');
+  }
+}
+
 /**
  * Runs `work`, which unpacks a fetch response of `packedBytes`, once the reader's turn has come. Rejects with
- * BROKER_NOT_AVAILABLE if too many responses are waiting, or if the turn has not come within `maxWaitMs`.
+ * `TurnRefused` if there is no room for those bytes, or if the turn has not come within `maxWaitMs`.
  */
 export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>, maxWaitMs?: number) => Promise<T>;
 

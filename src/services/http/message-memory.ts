@@ -10,7 +10,7 @@ import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { UnpackingTurn } from '../../common/records/unpacker.ts';
+import { TurnRefused, type UnpackingTurn } from '../../common/records/unpacker.ts';
 import { messageBytes } from './messages.ts';
 import type { Admitted } from './server/admission.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
@@ -110,9 +110,9 @@ export class MessagePools {
   turnOf(client: string): UnpackingTurn {
     return async (packedBytes, work, maxWaitMs) => {
       const memory = new MessageMemory(this.#packed, client, this.#clock);
-      if (!memory.grow(packedBytes)) throw new NoMemory();
+      if (!memory.grow(packedBytes)) throw new TurnRefused();
       const late = new AbortController();
-      const giveUp = (): void => late.abort(new KafkaError('BROKER_NOT_AVAILABLE', 'too many reads are waiting'));
+      const giveUp = (): void => late.abort(new TurnRefused());
       const timer = maxWaitMs === undefined ? undefined : this.#clock.after(maxWaitMs, giveUp);
       const yieldAndWork = () => {
         timer?.cancel();

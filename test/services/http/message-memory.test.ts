@@ -299,6 +299,14 @@ test.for([
   expect(turns).toBe(expected);
 });
 
+test('a read whose response has no room to wait fetches again in its turn', async () => {
+  const http = await holding([LARGE]);
+  const grow = vi.spyOn(MessageMemory.prototype, 'grow').mockReturnValueOnce(false);
+  const { status, body } = await http.call('GET', '/consume?topic=t&offset=earliest');
+  expect([status, body.messages?.length]).toEqual([200, 1]);
+  expect(grow.mock.calls.map(([bytes]) => bytes > 0)).toEqual([true, false]);
+});
+
 test("the event loop runs between a client's turns", async () => {
   const clock = new SystemClock();
   const turn = new MessagePools(0, clock).turnOf('a');
