@@ -7,7 +7,7 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
-import { inTurn, TurnRefused, Unpacker, type UnpackingTurn } from '../common/records/unpacker.ts';
+import { inTurn, TurnRefused, Unpacker } from '../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -31,6 +31,8 @@ const BUDGET_FACTOR = 4;
 const MIN_BUDGET_BYTES = 1024 * 1024;
 /** The maximum wait time of each fetch request when the partitions being read are spread across several leaders. */
 const SHARED_WAIT_MS = 500;
+/** How often a response is fetched again if it has no room to wait for its turn. */
+const REFETCHES = 3;
 /** A fetch's request timeout is its maximum wait time plus this margin. */
 const GRACE_MS = 5000;
 
@@ -164,11 +166,19 @@ async function fetchFrom(
   passedOver: Map<number, string>,
 ): Promise<FetchedPartition[]> {
   const turn = cluster.ports.unpackingTurn;
-  const fetched = await fetchAndUnpack(cluster, leader, options, passedOver, turn);
-  if (turn === undefined || !fetched.some(({ error }) => error instanceof TurnRefused)) return fetched;
-  // The response had no room to wait. Wait without it, and fetch again in the turn, but less, because others are waiting.
-  const again = { ...options, maxWaitMs: 0, maxBytes: Math.min(options.maxBytes ?? Infinity, DEFAULT_MAX_BYTES) };
-  return turn(0, () => fetchAndUnpack(cluster, leader, again, passedOver, undefined));
+  let fetched = await fetchAndUnpack(cluster, leader, options, passedOver);
+  for (let left = REFETCHES; left > 0 && turn !== undefined && fetched.some(wasRefusedTurn); left--) {
+    // The response had no room to wait, so wait without it. Fetch after the turn, because a leader or a quota can delay
+    // the response while other clients need the slot. Ask for less, because others are waiting too.
+    await turn(0, async () => {});
+    const maxBytes = Math.min(options.maxBytes ?? Infinity, DEFAULT_MAX_BYTES);
+    fetched = await fetchAndUnpack(cluster, leader, { ...options, maxWaitMs: 0, maxBytes }, passedOver);
+  }
+  return fetched;
+}
+
+function wasRefusedTurn({ error }: FetchedPartition): boolean {
+  return error instanceof TurnRefused;
 }
 
 async function fetchAndUnpack(
@@ -176,7 +186,6 @@ async function fetchAndUnpack(
   leader: number,
   options: FetchOptions,
   passedOver: Map<number, string>,
-  unpackingTurn: UnpackingTurn | undefined,
 ): Promise<FetchedPartition[]> {
   const { partitions: led, maxBytes = DEFAULT_MAX_BYTES, maxWaitMs = 0, minBytes = 1, signal } = options;
   const body = {
@@ -229,7 +238,7 @@ async function fetchAndUnpack(
       return fetched;
     };
     const packed = responses.flatMap(({ each }) => each.records ?? []);
-    return await inTurn(unpackingTurn, packed, unpack);
+    return await inTurn(cluster.ports.unpackingTurn, packed, unpack);
   } catch (failure) {
     signal?.throwIfAborted();
     const error = requestError(failure);

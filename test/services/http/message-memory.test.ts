@@ -299,12 +299,13 @@ test.for([
   expect(turns).toBe(expected);
 });
 
-test('a read whose response has no room to wait fetches again in its turn', async () => {
+test('a read whose response has no room to wait fetches again between two turns', async () => {
   const http = await holding([LARGE]);
   const grow = vi.spyOn(MessageMemory.prototype, 'grow').mockReturnValueOnce(false);
   const { status, body } = await http.call('GET', '/consume?topic=t&offset=earliest');
   expect([status, body.messages?.length]).toEqual([200, 1]);
-  expect(grow.mock.calls.map(([bytes]) => bytes > 0)).toEqual([true, false]);
+  // The refused response, the turn that holds nothing, and the new response, which needs its own turn.
+  expect(grow.mock.calls.map(([bytes]) => bytes > 0)).toEqual([true, false, true]);
 });
 
 test("the event loop runs between a client's turns", async () => {
