@@ -100,7 +100,8 @@ export function checkVoterLog(fs: FileSystem, logDirs: readonly string[], direct
   throw new DirectoryError(
     `the metadata log in ${directory} has lost committed records from offset ${nextOffset} on, so this node could ` +
       'vote for a controller that lacks them. Restore that directory, or wait until the other controllers have a leader, ' +
-      `remove ${newer.map((logDir) => join(logDir, HIGH_WATERMARKS)).join(' and ')}, and start this node to refetch them`,
+      `remove ${newer.map((logDir) => join(logDir, HIGH_WATERMARKS)).join(' and ')}, and start this node to refetch them. ` +
+      'If they cannot elect one without this node, do so anyway: metadata that none of them has is then lost',
   );
 }
 
