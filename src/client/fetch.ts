@@ -32,7 +32,7 @@ const MIN_BUDGET_BYTES = 1024 * 1024;
 /** The maximum wait time of each fetch request when the partitions being read are spread across several leaders. */
 const SHARED_WAIT_MS = 500;
 /** How often a response is fetched again if it has no room to wait for its turn. */
-const REFETCHES = 3;
+const REFETCHES = 9;
 /** A fetch's request timeout is its maximum wait time plus this margin. */
 const GRACE_MS = 5000;
 
