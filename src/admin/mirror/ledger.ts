@@ -1,8 +1,8 @@
 /**
- * Lists the ACLs, groups, configs, subjects and schema versions that a mirror has created, so that it can tell them from this cluster's
- * own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An entry is added before
- * its item is created, and removed after the item is deleted. One call can rewrite the whole list,
- * so never make one per item.
+ * Lists the ACLs, groups, configs, subjects and schema versions that a mirror has created, so that it can tell them
+ * from this cluster's own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An
+ * entry is added before its item is created, and removed after the item is deleted. Each `add` or `remove` can rewrite
+ * the whole list, so batch the items.
  */
 import { createHash } from 'node:crypto';
 import { AlterConfigOp } from '../../../protocol/constants.ts';

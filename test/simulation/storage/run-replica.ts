@@ -492,7 +492,7 @@ class Replica extends World {
     model.hasTornTimeIndexes = false;
     if (model.isCompacted || this.#config.tiering !== null) return;
     const log = this.#log;
-    // A backfill appends older records, whose index entries then follow those that were lost.
+    // A backfill appends older records, whose index entries then follow the lost entries.
     const isBackfilled = this.chance(0.5);
     if (isBackfilled) await this.#append(this.count(2, 6));
     const live = model.batches.filter(({ baseOffset }) => baseOffset >= model.mostStart);

@@ -20,7 +20,7 @@ import { holdLocked, type SharedConsumers, type Subscription } from './shared-co
 
 /** The maximum number of messages per fetch, even if the worker has granted permits for more. */
 const MAX_MESSAGES_PER_FETCH = 500;
-/** Backpressure: stop reading frames while those that await a response hold this much memory. */
+/** Backpressure: pause the socket while pending frames use this much memory. */
 const MAX_PENDING_BYTES = 1000 * ACKNOWLEDGEMENT_BYTES;
 
 type WorkerFrame =
