@@ -1,4 +1,4 @@
-/** Tests members of a static controller quorum that restart with an empty disk (ADR 0086). */
+/** Tests members of a controller quorum that restart with an empty disk (ADR 0086) or an incomplete metadata log. */
 import { describe, expect, it } from 'vitest';
 import * as api from '../support/apis.ts';
 import { NewNodes } from './new-nodes.ts';
@@ -10,9 +10,9 @@ const SOON_MS = 30_000;
 const ELECTIONS_MS = 10_000;
 const METADATA = '/data/__cluster_metadata-0';
 
-class StaticVoters extends NewNodes {
-  static boot(seed: number, settings: readonly string[] = []): StaticVoters {
-    const nodes = new StaticVoters(seed);
+class Voters extends NewNodes {
+  static bootStatic(seed: number, settings: readonly string[] = []): Voters {
+    const nodes = new Voters(seed);
     const voters = 'controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093';
     for (const id of IDS) nodes.boot(id, [voters, ...settings]);
     return nodes;
@@ -22,8 +22,8 @@ class StaticVoters extends NewNodes {
    * Sets up a cluster in which only nodes 1 and 2 have the topic `orders`. All nodes then go down, and node 2 restarts
    * with an empty disk.
    */
-  static async afterLoss(seed: number, settings: readonly string[] = []): Promise<StaticVoters> {
-    const nodes = StaticVoters.boot(seed, settings);
+  static async afterLoss(seed: number, settings: readonly string[] = []): Promise<Voters> {
+    const nodes = Voters.bootStatic(seed, settings);
     await nodes.form(IDS);
     await nodes.create('early');
     await nodes.run(1000);
@@ -60,7 +60,7 @@ class StaticVoters extends NewNodes {
 
 describe('a static voter that lost its disk', () => {
   it('does not vote for a candidate that lacks an acknowledged topic, even after a restart', async () => {
-    const nodes = await StaticVoters.afterLoss(1);
+    const nodes = await Voters.afterLoss(1);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);
     nodes.crash(nodes.node(2), true);
@@ -73,7 +73,7 @@ describe('a static voter that lost its disk', () => {
     'does not vote while its partially restored log is %s the log of node 3',
     async (place) => {
       // Limit each fetch to a single batch.
-      const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
+      const nodes = await Voters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
       const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
       nodes.lines.length = 0;
       nodes.calm();
@@ -89,7 +89,7 @@ describe('a static voter that lost its disk', () => {
   );
 
   it('is allowed to vote again once it has caught up with the leader', async () => {
-    const nodes = await StaticVoters.afterLoss(3);
+    const nodes = await Voters.afterLoss(3);
     await nodes.expectTopicEverywhere();
     for (const machine of nodes.machines) machine.losePower();
     nodes.brokers.clear();
@@ -98,13 +98,13 @@ describe('a static voter that lost its disk', () => {
   });
 
   it('helps elect the only voter with an intact log, provided that all voters are running', async () => {
-    const nodes = await StaticVoters.afterLoss(4);
+    const nodes = await Voters.afterLoss(4);
     nodes.loseDisk(nodes.node(3));
     await nodes.expectTopicEverywhere();
   });
 
   it('is allowed to vote again after the operator deletes the file that is named in the warning message', async () => {
-    const nodes = await StaticVoters.afterLoss(5);
+    const nodes = await Voters.afterLoss(5);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);
     expect(nodes.brokers.size).toBe(0);
@@ -115,7 +115,7 @@ describe('a static voter that lost its disk', () => {
 });
 
 it('a voter whose metadata log has lost committed records refuses to start', async () => {
-  const nodes = StaticVoters.boot(8);
+  const nodes = Voters.bootStatic(8);
   await nodes.form(IDS);
   await nodes.create('orders', 3);
   // Wait for the checkpoint of the metadata offset.
@@ -129,8 +129,34 @@ it('a voter whose metadata log has lost committed records refuses to start', asy
   await expect(nodes.run(ELECTIONS_MS)).rejects.toThrow('has lost committed records');
 });
 
+it('a dynamic voter that has lost the record of its own joining does not elect an outdated candidate', async () => {
+  const nodes = new Voters(9);
+  const bootstrap = 'controller.quorum.bootstrap.servers=node1:9093,node2:9093,node3:9093';
+  nodes.boot(1, ['controller.quorum.bootstrap.servers=node1:9093']);
+  await nodes.form([1]);
+  const bytesBeforeJoining = nodes.metadataBytes(1);
+  for (const id of [2, 3]) nodes.boot(id, [bootstrap, 'controller.quorum.auto.join.enable=true']);
+  await nodes.form(IDS);
+  await nodes.time.finish(nodes.voters(IDS), SOON_MS);
+  await nodes.run(1000);
+  nodes.node(3).kill();
+  await nodes.run(ELECTIONS_MS);
+  await nodes.create('orders', 2);
+  // Wait for the checkpoint of the metadata offset.
+  await nodes.run(ELECTIONS_MS);
+  for (const id of [1, 2]) nodes.node(id).kill();
+  nodes.brokers.clear();
+  const { disk } = nodes.node(2);
+  const path = `${METADATA}/00000000000000000000.log`;
+  const bytes = disk.startup.readFile(path)!.subarray(0, bytesBeforeJoining);
+  await offline(disk, path, (files) => files.writeFile(path, bytes));
+  for (const id of [2, 3]) nodes.start(nodes.node(id));
+  await nodes.run(ELECTIONS_MS);
+  await nodes.expectTopicEverywhere();
+});
+
 it('new static voters bootstrap a cluster even if the first leader crashes before any follower fetches', async () => {
-  const nodes = StaticVoters.boot(6);
+  const nodes = Voters.bootStatic(6);
   await nodes.until('the first record', () => IDS.some((id) => nodes.metadataBytes(id) > 0), SOON_MS);
   nodes.crash(nodes.node(IDS.find((id) => nodes.metadataBytes(id) > 0)!), false);
   await nodes.form(IDS);
@@ -138,7 +164,7 @@ it('new static voters bootstrap a cluster even if the first leader crashes befor
 
 it('a static voter that is configured with only bootstrap servers refuses to start until the quorum has been upgraded', async () => {
   const switchNode3 = async (isUpgraded: boolean): Promise<void> => {
-    const nodes = StaticVoters.boot(7);
+    const nodes = Voters.bootStatic(7);
     await nodes.form(IDS);
     await nodes.run(ELECTIONS_MS);
     if (isUpgraded) expect(await nodes.time.finish(nodes.upgradeQuorum(), SOON_MS)).toBe(0);

@@ -154,6 +154,7 @@ export class MetadataNode {
     const voterIds = staticVoters.map(({ voterId }) => voterId);
     const catchUp = await CatchUp.open(fs, directory, nodeId, voterIds);
     const openLog = options.openLog ?? openRaftLog;
+    const committedBeforeStart = committedOffset(fs, options.logDirs);
     const log = await readingFrom(
       directory,
       openLog({
@@ -163,7 +164,7 @@ export class MetadataNode {
         random,
         logger,
         segments: options.logSegments,
-        committedOffset: committedOffset(fs, options.logDirs),
+        committedOffset: committedBeforeStart,
       }),
     );
     const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
@@ -186,6 +187,7 @@ export class MetadataNode {
       store: quorumStateFile(fs, directory),
       staticVoters,
       catchUp,
+      committedBeforeStart,
       bootstrap: quorum?.bootstrap ?? [],
       joinsQuorum: quorum?.joinsQuorum ?? false,
       network: quorum?.network ?? noNetwork,

@@ -40,6 +40,8 @@ export interface RaftCoreOptions {
    * for other replicas.
    */
   readonly catchUp?: CatchUp | undefined;
+  /** An offset that this node knew to be committed before it started, according to a file outside the log. */
+  readonly committedBeforeStart?: number;
   /** The bootstrap servers to query while no leader is known. */
   readonly bootstrap: readonly Peer[];
   /**

@@ -67,11 +67,13 @@ export class RaftRequests {
   }
 
   /**
-   * Whether this replica must withhold its vote because it is still catching up and the candidate might be missing
-   * committed records.
+   * Whether this replica must withhold its vote because its own log may be incomplete, and the candidate might be
+   * missing committed records.
    */
   #withholdsVote(candidateId: number, logEnd: OffsetAndEpoch): boolean {
-    const { catchUp, logger } = this.#core.options;
+    const { catchUp, committedBeforeStart = -1, logger } = this.#core.options;
+    // Startup checks only a voter's log, but this log may have lost the record that made this replica a voter.
+    if (!this.#core.isVoter && logEnd.endOffset <= committedBeforeStart) return true;
     if (catchUp === undefined || this.#core.history.kraftVersion > 0) return false;
     const voters = catchUp.votersAheadOf(candidateId, logEnd);
     if (voters.length === 0) return false;
