@@ -1,7 +1,7 @@
 /** Reads a log by offset or timestamp, from memory, local segments or remote storage. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
-import { isCorruption } from '../../../protocol/records/verified-batches.ts';
+import { CorruptBatchError, isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
@@ -11,9 +11,11 @@ import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
+import { baseOffsetAt } from './segments/batch-walk.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
 import { abortedBetween } from './segments/transaction-index.ts';
+import { verifySearch } from './segments/verify-search.ts';
 import { type FoundRecord, timeLookup } from './time-lookup.ts';
 
 export interface OffsetAtTimestamp extends FoundRecord {
@@ -121,11 +123,15 @@ export class LogReader {
     let segment = (this.#log.segments.floor(from) ?? this.#log.segments.first())?.[1];
     while (segment !== undefined) {
       this.#checkReadable();
+      const end = Math.min(bound, this.#log.segments.higher(segment.baseOffset)?.[0] ?? bound);
       if (limits.mayStayInFile === true && maxBytes >= MIN_REGION_BYTES) {
-        const located = await this.#locate(segment, from, bound, limits);
+        const located = await this.#locate(segment, from, end, limits);
         if (located !== undefined) return located;
       }
-      const read = await this.#orFail(segment.read(from, bound, maxBytes, minOneMessage, this.#log.tail.buffers));
+      const read = await this.#orFail(segment.read(from, end, maxBytes, minOneMessage, this.#log.tail.buffers));
+      if (read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) > from)) {
+        await this.#verifySearch(segment, from);
+      }
       if (read !== undefined) {
         const { records, nextOffset } = read;
         const buffers = records.length === 0 ? [] : [records];
@@ -141,6 +147,15 @@ export class LogReader {
     return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
   }
 
+  async #verifySearch(segment: Segment, offset: number): Promise<void> {
+    const log = this.#log;
+    const isCurrent = () => log.segments.get(segment.baseOffset) === segment;
+    if (!isCurrent()) return;
+    await this.#orFail(verifySearch(segment, offset, () => log.endOffsetOf(segment))).catch((error: unknown) => {
+      if (isCurrent()) throw error;
+    });
+  }
+
   /**
    * Returns the location of the batches as a file region instead of reading them. Only records below the high watermark
    * are included, because those are never truncated and rewritten.
@@ -150,7 +165,8 @@ export class LogReader {
     const committed = Math.min(bound, this.#log.highWatermark);
     const found = await this.#orFail(locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes));
     if (found === undefined) return undefined;
-    const { position, sizeInBytes, nextOffset } = found;
+    const { position, sizeInBytes, baseOffset, nextOffset } = found;
+    if (baseOffset > from) await this.#verifySearch(segment, from);
     const region: FileRegion = {
       length: sizeInBytes,
       fill: (piece, at) => {
@@ -187,8 +203,9 @@ export class LogReader {
       if ((await segment.largestTimestamp()).timestamp < roughly) continue;
       const before = await segment.withIndexes(({ times }) => times.lookup(roughly).offset);
       const position = await segment.startFor(Math.max(before, logStartOffset));
-      for await (const located of segment.scan(position)) {
+      for await (const located of segment.scanToEnd(position)) {
         for (const { batch } of located) {
+          this.#verify(batch);
           if (batch.maxTimestamp < roughly || batch.lastOffset < logStartOffset) continue;
           const found = await this.#findIn(batch, timestamp, logStartOffset);
           if (found !== undefined) return this.#toResult(batch, found);
@@ -220,14 +237,19 @@ export class LogReader {
     this.#checkReadable();
     const indexed = await holder.withIndexes(({ times }) => times.lookup(max).offset);
     const position = await holder.startFor(Math.max(offset, indexed));
-    for await (const located of holder.scan(position)) {
+    for await (const located of holder.scanToEnd(position)) {
       for (const { batch } of located) {
+        this.#verify(batch);
         if (batch.maxTimestamp < max || batch.lastOffset < logStartOffset) continue;
         const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
         if (found !== undefined) return this.#toResult(batch, found);
       }
     }
     return null;
+  }
+
+  #verify(batch: BatchView): void {
+    if (!batch.isValid()) throw new CorruptBatchError(this.#log.name, baseOffsetAt(batch.buffer, batch.start));
   }
 
   async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {

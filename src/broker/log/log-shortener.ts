@@ -12,6 +12,7 @@ import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import type { LocalStart } from './remote-part.ts';
 import { type RetentionBounds, segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
+import { verifySearch } from './segments/verify-search.ts';
 
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1 };
 
@@ -38,6 +39,26 @@ export class LogShortener {
   }
 
   // Truncation
+
+  /**
+   * Verifies the headers that determine where a truncation cuts, because a corrupt one could make it remove earlier
+   * records. Corruption in the active segment takes the log offline, since only startup can repair that.
+   */
+  async verifyCut(offset: number): Promise<void> {
+    const log = this.#log;
+    const segment = log.segments.floor(offset)?.[1];
+    if (segment === undefined || offset >= log.logEndOffset || offset === segment.baseOffset) return;
+    try {
+      if ((await segment.endBefore(offset)) !== offset) {
+        await verifySearch(segment, offset, () => log.endOffsetOf(segment));
+      }
+    } catch (cause) {
+      if (!(cause instanceof KafkaError)) throw cause;
+      if (segment === log.active) throw needsRecovery(cause);
+      this.#options.onCorruption?.(offset, offset + 1);
+      throw cause;
+    }
+  }
 
   async truncateTo(offset: number): Promise<void> {
     const log = this.#log;
@@ -137,7 +158,7 @@ export class LogShortener {
         } catch (cause) {
           if (!(cause instanceof KafkaError)) throw cause;
           // A `KafkaError` would leave the log online with a half-built producer state. Startup validates this segment.
-          throw new Error(`${cause.message}; restart the broker to recover the log`, { cause });
+          throw needsRecovery(cause);
         }
         await log.holes.truncateTo(target.lastSegmentOffset === undefined ? 0 : offset);
       });
@@ -265,4 +286,8 @@ export class LogShortener {
     );
     return deletable.length;
   }
+}
+
+function needsRecovery(cause: KafkaError): Error {
+  return new Error(`${cause.message}; restart the broker to recover the log`, { cause });
 }

@@ -348,6 +348,11 @@ export class LogState {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
   }
 
+  /** An offset that is above all batches of the segment, including those that are being written. */
+  endOffsetOf(segment: Segment): number {
+    return this.segments.higher(segment.baseOffset)?.[0] ?? this.nextOffset;
+  }
+
   /** Notes that a truncation to `to` keeps only the batches below `from`. */
   endsInGap(from: number, to: number): void {
     this.#gapAtEnd = from < to ? { from, to } : undefined;

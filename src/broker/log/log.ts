@@ -427,6 +427,7 @@ export class Log {
    */
   truncateTo(offset: number, discard?: Discard): Promise<void> {
     return this.#alone('truncate', async () => {
+      await this.#shortener.verifyCut(offset);
       if (discard !== undefined) await this.discarded.save(offset, discard);
       await this.#shortener.truncateTo(offset);
     });

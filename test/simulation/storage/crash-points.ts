@@ -425,7 +425,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
         if (state !== shutdown && isActive && !damage.includes('flip')) continue;
         if (state === reboot && (!damage.includes('flip') || batchCount === 1)) continue;
         // Startup chooses between the copies without reading them.
-        if (copy !== undefined && damage === 'flip a byte in') continue;
+        if (copy !== undefined && damage.startsWith('flip')) continue;
         if ((++count + seed) % stride !== 0) continue;
         checked++;
         await findings.note(`${how}, ${damage} ${path}`, async () => {

@@ -1,10 +1,18 @@
 /** Loses or damages the segment files of a stopped broker. */
 import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
+import { LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { LOG_DIRS } from './workload.ts';
 
-export const DAMAGES = ['lose', 'lose with its indexes', 'flip a byte in', 'unindex and flip', 'shorten'] as const;
+export const DAMAGES = [
+  'lose',
+  'lose with its indexes',
+  'flip a byte in',
+  'flip the last offset in',
+  'unindex and flip',
+  'shorten',
+] as const;
 export type Damage = (typeof DAMAGES)[number];
 
 /** The files that each damage removes. A missing index makes startup validate a segment that it would otherwise trust. */
@@ -12,6 +20,7 @@ const REMOVED: Readonly<Record<Damage, readonly string[]>> = {
   lose: ['.log'],
   'lose with its indexes': ['.log', '.index', '.timeindex', '.txnindex', '.snapshot'],
   'flip a byte in': [],
+  'flip the last offset in': [],
   'unindex and flip': ['.index'],
   shorten: [],
 };
@@ -76,8 +85,10 @@ export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage)
   return offline(disk, path, async (copy) => {
     const bytes = await copy.readFile(path);
     const ends = batchEnds(bytes);
-    if (damage === 'flip a byte in' || damage === 'unindex and flip') {
-      bytes[ends[0]! - 2]! ^= 0x10;
+    if (damage.includes('flip')) {
+      // With a negative last offset delta, the batch seems to end before any offset that is read.
+      if (damage === 'flip the last offset in') bytes[LAST_OFFSET_DELTA]! ^= 0x80;
+      else bytes[ends[0]! - 2]! ^= 0x10;
       await copy.writeFile(path, bytes, { sync: true });
     }
     if (damage === 'shorten') await copy.writeFile(path, bytes.subarray(0, ends.at(-2) ?? 0), { sync: true });

@@ -107,7 +107,7 @@ class StorageCluster extends BrokerCluster {
     const { broker, machine } = this.nodes.find(({ id }) => id === replicas[0])!;
     const damage = this.pick(DAMAGES)!;
     // Startup finds a flipped byte only in the active segment of a killed broker. tier/bit-rot.test.ts covers the scrub.
-    const isKilled = damage === 'flip a byte in';
+    const isKilled = damage.startsWith('flip');
     if (!isKilled) await this.finish(broker.stop());
     machine.kill();
     const files = segmentFiles(machine.disk).filter(

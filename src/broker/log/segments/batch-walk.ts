@@ -82,10 +82,20 @@ export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes
     if (firstBatchBytes === 0) firstBatchBytes = size;
     if (end + size > buffer.length) break;
     if (end + size - start > maxBytes && !(minOneMessage && end === start)) break;
+    // Leave a suspect batch to the next read, which verifies it.
+    if (end > start && isOutOfOrder(buffer, end, nextOffset)) break;
     end += size;
     nextOffset = lastOffset + 1;
   }
   return { start: Math.min(start, buffer.length), end, nextOffset, resume: start, firstBatchBytes };
+}
+
+/** Whether the base offset of the batch at `at`, which has no checksum, makes it overlap one of its neighbours. */
+function isOutOfOrder(buffer: Buffer, at: number, nextOffset: number): boolean {
+  const baseOffset = baseOffsetAt(buffer, at);
+  if (baseOffset <= nextOffset) return baseOffset < nextOffset;
+  const next = at + batchSizeAt(buffer, at);
+  return hasHeaderAt(buffer, next) && baseOffsetAt(buffer, next) <= lastOffsetAt(buffer, at);
 }
 
 /** Like `batchSizeAt`, but throws CORRUPT_MESSAGE for an invalid size. */

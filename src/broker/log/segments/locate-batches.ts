@@ -10,13 +10,14 @@ const MAX_BYTES = 1024 ** 2;
 export interface LocatedBatches {
   readonly position: number;
   readonly sizeInBytes: number;
+  readonly baseOffset: number;
   /** The offset that follows the last of these batches. */
   readonly nextOffset: number;
 }
 
 /**
  * Locates the batches that `Segment.read` would return, using only the index and the headers at both ends of the range.
- * Returns `undefined` if they total less than `minBytes`.
+ * Returns `undefined` if they total less than `minBytes`, or if offsets overlap at the end.
  */
 export async function locateBatches(
   segment: Segment,
@@ -26,19 +27,25 @@ export async function locateBatches(
   maxBytes: number,
 ): Promise<LocatedBatches | undefined> {
   const before = await segment.startFor(from);
-  const position = await walk(segment, before, (buffer, at) => lastOffsetAt(buffer, at) < from);
+  let baseOffset = from;
+  const position = await walk(segment, before, (buffer, at) => {
+    baseOffset = baseOffsetAt(buffer, at);
+    return lastOffsetAt(buffer, at) < from;
+  });
   const limit = Math.min(position + maxBytes, segment.sizeInBytes);
   if (limit - position < minBytes) return undefined;
   const known = await segment.startFor(bound - 1, limit);
   let nextOffset = from;
+  let overlaps = false;
   const end = await walk(segment, Math.max(known, position), (buffer, at, batchPosition) => {
     const lastOffset = lastOffsetAt(buffer, at);
     const fits = lastOffset < bound && batchPosition + batchSizeAt(buffer, at) <= limit;
+    overlaps ||= batchPosition > position && baseOffsetAt(buffer, at) < nextOffset;
     nextOffset = fits ? lastOffset + 1 : Math.max(nextOffset, baseOffsetAt(buffer, at));
     return fits;
   });
   const sizeInBytes = end - position;
-  return sizeInBytes < minBytes ? undefined : { position, sizeInBytes, nextOffset };
+  return sizeInBytes < minBytes || overlaps ? undefined : { position, sizeInBytes, baseOffset, nextOffset };
 }
 
 /**

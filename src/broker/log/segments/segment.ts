@@ -292,20 +292,20 @@ export class Segment {
     return this.use((file) => file.read(buffer, 0, buffer.length, position));
   }
 
-  scan(position = 0): AsyncGenerator<LocatedBatch[]> {
-    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
+  scan(position = 0, chunkBytes?: number): AsyncGenerator<LocatedBatch[]> {
+    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes, chunkBytes);
   }
 
   /** Like `scan`, but throws CORRUPT_MESSAGE if a batch extends past the end, which would hide all later batches. */
-  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
+  async *scanToEnd(position: number, chunkBytes?: number): AsyncGenerator<LocatedBatch[]> {
     const size = this.#sizeInBytes;
     let end = position;
-    for await (const located of this.scan(position)) {
+    for await (const located of this.scan(position, chunkBytes)) {
       const last = located.at(-1)!;
       end = last.position + last.batch.sizeInBytes;
       yield located;
     }
-    if (end < size) throw this.#beyondEnd(size);
+    if (end < Math.min(size, this.#sizeInBytes)) throw this.#beyondEnd(size);
   }
 
   /**

@@ -85,7 +85,7 @@ export class StoredSegment implements SearchedSegment {
     return 0;
   }
 
-  async *scan(position = 0): AsyncGenerator<LocatedBatch[]> {
+  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
     for await (const located of this.#batches(position)) {
       const own = located.filter(({ batch }) => batch.lastOffset < this.#end);
       if (own.length > 0) yield own;
