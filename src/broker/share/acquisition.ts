@@ -59,8 +59,11 @@ export interface FoundBatch extends OffsetRange {
   readonly isDeliverable: boolean;
 }
 
-/** Lists the batches returned by a read, in order. */
-export function foundBatches({ records, abortedTransactions }: ReadRecords): FoundBatch[] {
+/**
+ * Lists the batches returned by a read, in order. Clients verify only what is delivered, so every header that causes
+ * offsets to be archived is verified here. If one is corrupt, the list ends before it and `onCorruption` is called.
+ */
+export function foundBatches({ records, abortedTransactions }: ReadRecords, onCorruption: () => void): FoundBatch[] {
   const coming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
   const aborting = new Set<number>();
   const found: FoundBatch[] = [];
@@ -70,10 +73,25 @@ export function foundBatches({ records, abortedTransactions }: ReadRecords): Fou
       while (coming.length > 0 && coming.at(-1)!.firstOffset <= lastOffset) aborting.add(coming.pop()!.producerId);
       if (view.isControl) aborting.delete(view.producerId);
       const isAborted = view.isTransactional && aborting.has(view.producerId);
-      found.push({ firstOffset, lastOffset, view, isDeliverable: !isAborted && view.count > 0 });
+      const isDeliverable = !isAborted && view.count > 0;
+      const isPlain = isDeliverable && !view.isControl && lastOffset >= firstOffset;
+      const isPreviousSuspect = found.length > 0 && !mayPrecede(found.at(-1)!, firstOffset);
+      if (isPreviousSuspect || (!isPlain && !view.isValid())) {
+        onCorruption();
+        return isPreviousSuspect ? found.slice(0, -1) : found;
+      }
+      found.push({ firstOffset, lastOffset, view, isDeliverable });
     }
   }
   return found;
+}
+
+/**
+ * Whether the next batch may start at `offset`. A gap is real only if the last offset before it is intact. In an
+ * overlap either batch may be wrong, because the checksum does not cover base offsets.
+ */
+function mayPrecede({ lastOffset, view }: FoundBatch, offset: number): boolean {
+  return offset === lastOffset + 1 || (offset > lastOffset && view.isValid());
 }
 
 /**

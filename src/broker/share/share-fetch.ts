@@ -2,7 +2,7 @@
  * Handles one ShareFetch request: acquires records from the member's share partitions, or waits if none are available.
  * Corresponds to Kafka's `DelayedShareFetch`.
  */
-import type { KafkaError } from '../../../protocol/errors.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
 import type { FetchOutcome } from '../replication/fetch.ts';
 import type { Acquisition, Demand } from './acquisition.ts';
@@ -191,9 +191,11 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
           next,
           read,
         );
-        if (acquisition === undefined || acquisition.acquired.length === 0) return;
-        this.#result.set(share, acquisition);
-        for (const range of acquisition.acquired) left -= sizeOf(range);
+        if (acquisition instanceof KafkaError) this.#result.set(share, acquisition);
+        else if (acquisition !== undefined && acquisition.acquired.length > 0) {
+          this.#result.set(share, acquisition);
+          for (const range of acquisition.acquired) left -= sizeOf(range);
+        }
       });
     } finally {
       if (this.#result.size > 0) this.#response.onResponseSent(release);

@@ -4,6 +4,7 @@
  */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -274,13 +275,23 @@ export class SharePartition {
 
   /**
    * Acquires records from the result of a read that `nextRead` planned. Returns undefined if the in-memory state was
-   * replaced during the read.
+   * replaced during the read, and CORRUPT_MESSAGE if the first batch has a corrupt header.
    */
-  acquire(demand: Demand, { fetchOffset }: NextRead, { data, recordsBytes }: PartitionRead): Acquisition | undefined {
+  acquire(
+    demand: Demand,
+    { fetchOffset }: NextRead,
+    { data, recordsBytes }: PartitionRead,
+  ): Acquisition | KafkaError | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
-    const found = foundBatches(data);
-    if (found.length === 0) return undefined;
+    let isCorrupt = false;
+    const found = foundBatches(data, () => {
+      isCorrupt = true;
+    });
+    if (isCorrupt) this.partition.log.reportCorruption(Math.max(fetchOffset, (found.at(-1)?.lastOffset ?? -1) + 1));
+    if (found.length === 0) {
+      return isCorrupt ? new CorruptBatchError(this.partition.name, fetchOffset, 'invalid header') : undefined;
+    }
     this.#planner.learn(found, recordsBytes);
     const settings = this.#fetchSettings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
