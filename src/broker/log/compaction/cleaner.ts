@@ -261,6 +261,7 @@ class Cleaning {
 
   /** Sends a segment's bytes to the job, with throttling. */
   async #send(segment: Segment, position: number, isEnough = (): boolean => false): Promise<void> {
+    await this.#command({ type: 'offsets', baseOffset: segment.baseOffset, endOffset: this.#log.endOf(segment) });
     const end = segment.sizeInBytes;
     for (let at = position; at < end && !isEnough(); ) {
       const room = await settled(this.#toJob.room(Math.min(this.#chunkBytes, end - at)));

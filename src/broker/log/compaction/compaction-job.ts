@@ -9,6 +9,7 @@ import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import type { IntegerKey } from '../../../common/collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
 import type { Job, Wait } from '../../../common/platform/workers/executor.ts';
+import { batchFault } from '../appends/batch-fault.ts';
 import { baseOffsetAt } from '../segments/batch-walk.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type FilterOptions, filterBatch, type IndexOptions, indexBatch, type LastRecord } from './batch-steps.ts';
@@ -33,6 +34,8 @@ export interface CompactionInput {
 
 /** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
 export type CompactionCommand =
+  /** Precedes a segment's bytes in both passes. Its batches must lie in `[baseOffset, endOffset)`. */
+  | { readonly type: 'offsets'; readonly baseOffset: number; readonly endOffset: number }
   /**
    * Signals that all of a segment's bytes have been sent for key collection. The next segment starts after
    * `latestOffset`.
@@ -124,6 +127,9 @@ class CompactionSteps {
     }
     this.#cut.clear();
     switch (command.type) {
+      case 'offsets':
+        this.#cut.expect(command.baseOffset, command.endOffset);
+        return;
       case 'indexed-to':
         if (!this.#isFull) this.#map.latestOffset = command.latestOffset;
         return;
@@ -186,9 +192,19 @@ class CutBatches {
   #bytes = Buffer.alloc(0);
   #start = 0;
   #end = 0;
+  #baseOffset = 0;
+  #nextOffset = 0;
+  #endOffset = 0;
 
   get isEmpty(): boolean {
     return this.#start === this.#end;
+  }
+
+  /** Sets the offset range of the segment whose bytes follow. */
+  expect(baseOffset: number, endOffset: number): void {
+    this.#baseOffset = baseOffset;
+    this.#nextOffset = baseOffset;
+    this.#endOffset = endOffset;
   }
 
   add(bytes: Buffer): void {
@@ -206,12 +222,16 @@ class CutBatches {
   /** Yields the complete batches received so far. They remain valid only until the next call to `add`. */
   *take(): Generator<BatchView> {
     for (const batch of batches(this.#bytes, this.#start, this.#end)) {
-      // Verify the checksum before compacting. Rewriting a corrupt batch would give it a valid checksum, and a
-      // corrupted key could cause another key's records to be removed.
-      if (!batch.isValid()) {
+      // Verify the batch before compacting. Rewriting a corrupt batch would give it a valid checksum, and a corrupted
+      // key or base offset could cause a key's latest record to be removed.
+      const fault =
+        batchFault(batch, this.#nextOffset, this.#baseOffset) ??
+        (batch.nextOffset > this.#endOffset ? `last offset ${batch.lastOffset}, beyond its segment` : undefined);
+      if (fault !== undefined) {
         const offset = baseOffsetAt(batch.buffer, batch.start);
-        throw new KafkaError('CORRUPT_MESSAGE', `the batch at offset ${offset} has an invalid checksum`);
+        throw new KafkaError('CORRUPT_MESSAGE', `the batch at offset ${offset} has ${fault}`);
       }
+      this.#nextOffset = batch.nextOffset;
       yield batch;
       this.#start = batch.start + batch.sizeInBytes;
     }

@@ -1,11 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { records } from '../../../../protocol/records/batch.ts';
+import { allBatches, records } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { compress, compressionCode } from '../../../../protocol/records/compression.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { Log, LogOptions } from '../../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../../src/broker/log/log-config.ts';
 import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
+import { bitFlips } from '../../../support/bit-flips.ts';
 import { buildLegacy } from '../../../support/legacy-messages.ts';
 import { append, DIRECTORY, marker, NOW, openLog, readAll } from '../fixture.ts';
 import { HeldFileSystem } from '../held-writes.ts';
@@ -469,6 +470,28 @@ describe('compaction', () => {
     expect(log.segmentCount).toBe(2);
     fs.release();
     expect((await read).map(([offset]) => offset)).toEqual([5, 6, 7]);
+  });
+
+  it.for([
+    ['first', 4],
+    ['middle', 5],
+    ['last', 6],
+  ] as const)('refuses a segment with any flipped bit in the base offset of its %s batch', async ([, offset]) => {
+    const { log, clock, fs } = await bench();
+    for (const key of 'abc') await write(log, keyed([[key, 'clean']]));
+    await roll(log);
+    const { endOffset: from } = await compact(log, clock);
+    for (const value of ['1', '2', '3']) await write(log, keyed([['key', value]]));
+    await roll(log);
+    const path = `${DIRECTORY}/00000000000000000003.log`;
+    const intact = await fs.readFile(path);
+    const { start } = allBatches(intact).find(({ baseOffset }) => baseOffset === offset)!;
+    const file = await fs.open(path);
+    for (const { where, flipped } of bitFlips(intact, start, start + 8)) {
+      await file.write([flipped], 0);
+      await expect(compact(log, clock, { from }), where).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
+      expect(await fs.readFile(path), where).toEqual(flipped);
+    }
   });
 
   it('converts legacy messages to magic 2 batches', async () => {
