@@ -1,6 +1,6 @@
 /** Reads the metadata log and its snapshots. */
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
-import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { parseCheckpoint } from './checkpoint.ts';
 import { type LoggedBatch, type LoggedControl, readBatch } from './logged-batch.ts';
 import type { OffsetAndEpoch } from './messages.ts';
@@ -18,9 +18,13 @@ export async function* readLog(log: RaftLog, from: number, to: number): AsyncGen
     const bytes = records.length === 1 ? records[0]! : Buffer.concat(records);
     for (const view of verifiedBatches(bytes, 'the metadata log', before)) {
       if (view.lastOffset < offset) continue;
-      if (view.baseOffset >= to) return;
+      // The checksum does not cover the base offset, but this log has no gaps. Only `from` may be inside a batch.
+      if (view.baseOffset > offset || (view.baseOffset < offset && offset > from)) {
+        throw new CorruptBatchError('the metadata log', offset, `unexpected base offset ${view.baseOffset}`);
+      }
       yield view;
       offset = view.lastOffset + 1;
+      if (offset >= to) return;
     }
     if (offset === before) throw new Error(`the metadata log has no complete batch at offset ${offset}`);
   }
