@@ -6,7 +6,7 @@ import { type FileOperation, MemoryFileSystem } from '../../../src/common/platfo
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { NOW } from './fixture.ts';
+import { batch, NOW, valuesIn } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 /** A number of logs that is large enough for shutdown to flush them together instead of one by one. */
@@ -104,6 +104,38 @@ it.skipIf(process.env.SAMSA_TEST_DISK?.startsWith('windows'))(
     repair();
     logs = await disk.start();
     expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([false]);
+    await logs.close();
+  },
+);
+
+it.skipIf(process.env.SAMSA_TEST_DISK?.startsWith('windows'))(
+  'the batched flush notices an earlier writeback error that another process has already seen',
+  async () => {
+    const disk = new Disk(1);
+    const { fs } = disk;
+    // As on Linux, such an error is reported only through the descriptors that were open when it occurred.
+    let errors = 0;
+    const diskFlusher = fs.diskFlusher.bind(fs);
+    fs.diskFlusher = async (path) => {
+      const [flusher, errorsAtOpen] = [await diskFlusher(path), errors];
+      const flush = async (): Promise<void> => {
+        await flusher.flush();
+        if (errors > errorsAtOpen) throw Object.assign(new Error('EIO'), { code: 'EIO' });
+      };
+      return { ...flusher, flush };
+    };
+    const durable = { ...defaultLogConfig, flushMessages: 1 };
+    let logs = await disk.start(durable);
+    await fill(logs, MANY, 1);
+    const first = { topic: 't', partition: 0 };
+    await logs.get(first)!.appendAsLeader(batch(['only in the journal']), { leaderEpoch: 1, origin: 'client' });
+    const segment = await fs.open('/data/t-0/00000000000000000000.log');
+    fs.inject({ operation: 'sync', code: 'EIO', times: 1, onStruck: () => errors++ });
+    await expect(segment.sync()).rejects.toThrow('EIO');
+    await logs.close();
+    fs.remount();
+    logs = await disk.start(durable);
+    expect(await valuesIn(logs.get(first)!)).toEqual(['0', 'only in the journal']);
     await logs.close();
   },
 );

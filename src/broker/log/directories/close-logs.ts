@@ -1,8 +1,6 @@
 /** Closes all logs at shutdown, so that the next startup can skip recovery. */
 
 import { inParallel } from '../../../common/async/in-parallel.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { HeldLog } from '../log-opener.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -18,10 +16,7 @@ const MANY_CHANGED = 50;
  * Closes the logs. If a log fails to close, its log directory is taken offline and must not be marked as cleanly shut
  * down.
  */
-export async function closeLogs(
-  logs: readonly HeldLog[],
-  { fs, logger }: { readonly fs: FileSystem; readonly logger: Logger },
-): Promise<void> {
+export async function closeLogs(logs: readonly HeldLog[], logger: Logger): Promise<void> {
   const homes = new Set(logs.map(({ home }) => home));
   await Promise.all(
     [...homes].map((home) => {
@@ -36,8 +31,7 @@ export async function closeLogs(
       logger.error({ err, log }, 'failed to close a log; it will be recovered at the next startup');
     };
     const isMany = !home.isOffline && inside.filter((log) => log.needsCleanStop).length >= MANY_CHANGED;
-    // A disk error can be ignored here, because the same error will occur again when the first log is closed.
-    const batch = isMany ? await WriteBatch.begin(fs, home.path).catch(() => undefined) : undefined;
+    const batch = isMany ? home.shutdownBatch : undefined;
     await inParallel(inside, PARALLELISM, (log) => log.close(batch).catch((error) => failed(error, log.directory)));
     await batch?.flush().catch((error) => failed(error, home.path));
   }

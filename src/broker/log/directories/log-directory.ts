@@ -1,6 +1,7 @@
 /** One directory in `log.dirs`: its checkpoint files, its clean shutdown marker, and its list of logs. */
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
 import { formatOffsets, isKafkasCheckpoint, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
@@ -73,6 +74,11 @@ export class LogDirectory {
    * Only the operator deletes them.
    */
   readonly replayLeftovers = new Set<string>();
+  /**
+   * The batch in which a graceful shutdown flushes many logs. `open` begins it, because `syncfs` on a later descriptor
+   * would miss a failed writeback that another process has already seen (ADR 0045).
+   */
+  shutdownBatch: WriteBatch | undefined;
   isOffline = false;
   /** Whether a log has failed for a reason other than its disk. The next startup must then recover the logs. */
   hasFailedLog = false;
@@ -212,6 +218,8 @@ export class LogDirectory {
    */
   async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
     await this.#fs.makeDirectory(this.path);
+    // Without a batch, each log is flushed individually.
+    this.shutdownBatch = await WriteBatch.begin(this.#fs, this.path).catch(() => undefined);
     const entries = this.#fs.startup.list(this.path);
     this.#isOpen = true;
     this.#keptWrites = isSameSession(this.#fs, this.path);
@@ -255,6 +263,12 @@ export class LogDirectory {
     // because the metadata will assume that these logs exist.
     if (!this.#wasCleanlyClosed && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
+  }
+
+  /** Releases the descriptor that `open` has kept. Nothing is written through it, so errors are ignored. */
+  async close(): Promise<void> {
+    await this.shutdownBatch?.close().catch(() => {});
+    this.shutdownBatch = undefined;
   }
 
   /** Removes the paths of files that no longer exist from `replayLeftovers`. */

@@ -75,7 +75,10 @@ export class LogManager {
   /** Loads all logs. Recovery is skipped after a clean shutdown. */
   static async open(options: LogManagerOptions): Promise<LogManager> {
     const manager = new LogManager(options);
-    await manager.#load();
+    await manager.#load().catch(async (error: unknown) => {
+      for (const home of manager.#directories.all) await home.close();
+      throw error;
+    });
     manager.#startTimers();
     manager.#cleaner?.start();
     return manager;
@@ -401,7 +404,8 @@ export class LogManager {
     await this.#changes.settled();
     await this.#tasks.settled();
     await this.#remover.close(DEFAULT_PARALLELISM);
-    await closeLogs(this.#everyLog(), { fs: this.#fs, logger: this.#logger });
+    await closeLogs(this.#everyLog(), this.#logger);
+    for (const home of this.#directories.all) await home.close();
     for (const home of this.#directories.all) await this.#opener.journalOf(home).close();
     await this.#directories.forEachOnline(async (home) => {
       // A failed log is closed without a flush, so its latest records may be durable only in the journal.

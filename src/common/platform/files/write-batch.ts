@@ -11,8 +11,8 @@ export class WriteBatch {
   readonly #replaced: string[] = [];
 
   /**
-   * Starts a batch, which the caller must end with `flush`. Returns `undefined` if the disk cannot be flushed as a
-   * whole, in which case each file must be flushed individually.
+   * Starts a batch, which the caller must `close`. It detects only the write errors that occur from now on. Returns
+   * `undefined` if the disk cannot be flushed as a whole, in which case each file must be flushed individually.
    */
   static async begin(fs: FileSystem, directory: string): Promise<WriteBatch | undefined> {
     const disk = await fs.diskFlusher(directory);
@@ -31,15 +31,15 @@ export class WriteBatch {
   }
 
   async flush(): Promise<void> {
-    try {
-      await this.#disk.flush();
-      if (this.#replaced.length === 0) return;
-      // Rename only after flushing, because a new file must be durable before it replaces the old one.
-      await Promise.all(this.#replaced.map((path) => this.#fs.rename(temporaryOf(path), path)));
-      await this.#disk.flush();
-    } finally {
-      await this.#disk.close();
-    }
+    await this.#disk.flush();
+    if (this.#replaced.length === 0) return;
+    // Rename only after flushing, because a new file must be durable before it replaces the old one.
+    await Promise.all(this.#replaced.map((path) => this.#fs.rename(temporaryOf(path), path)));
+    await this.#disk.flush();
+  }
+
+  close(): Promise<void> {
+    return this.#disk.close();
   }
 }
 
