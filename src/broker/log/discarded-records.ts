@@ -6,7 +6,7 @@ import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
 import { offsetOfKept } from './directories/file-names.ts';
 import { expiryNow, type LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
-import { keepBytes } from './recovery/damage.ts';
+import { copyFile, keepBytes, unusedKeptPath } from './recovery/damage.ts';
 import type { Segment } from './segments/segment.ts';
 
 /** Describes why a follower is truncating its log. */
@@ -102,6 +102,36 @@ export class DiscardedRecords {
       }
       this.#names.delete(name);
     }
+  }
+
+  /**
+   * Durably copies the `.truncated` files of a log that this one replaces, unless it has them already. The copies keep
+   * their age. `.lost` files need no copy, because they outlive their log. Runs in the log's queue.
+   */
+  async inherit(other: DiscardedRecords): Promise<void> {
+    const { fs, directory } = this.#log.storage;
+    const { diskSpace } = this.#options;
+    for (const name of [...other.#names]) {
+      const offset = offsetOfKept(name, '.truncated');
+      if (offset === undefined || !(await fs.exists(other.#pathOf(name)))) continue;
+      const { size, modifiedMs } = await fs.stat(other.#pathOf(name));
+      const own = (await fs.exists(this.#pathOf(name))) ? await fs.stat(this.#pathOf(name)) : undefined;
+      // The time is set after the flush, so an interrupted copy does not match.
+      if (own?.size === size && own.modifiedMs === modifiedMs) continue;
+      if (diskSpace?.hasSpaceFor(size) === false) throw new DiskFullError(directory);
+      diskSpace?.spend(size);
+      const path = await unusedKeptPath(fs, directory, offset, '.truncated');
+      await copyFile(fs, other.#pathOf(name), path).catch(async (error: unknown) => {
+        await fs.remove(path);
+        throw error;
+      });
+      this.#names.add(path.slice(directory.length + 1));
+      await fs.setModifiedMs(path, modifiedMs);
+    }
+    if (other.isEmpty) return;
+    await fs.syncDirectory(directory).catch((error: unknown) => {
+      throw this.#log.fail(error, 'flush');
+    });
   }
 
   get isEmpty(): boolean {

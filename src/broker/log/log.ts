@@ -599,6 +599,14 @@ export class Log {
     return this.#alone('record the holes of', () => this.#state.holes.inherit(log.#state.holes));
   }
 
+  /** Copies the `.truncated` files of a log that this one replaces. If that log is unreadable, this one stays online. */
+  inheritDiscarded(log: Log): Promise<void> {
+    return this.#queue.alone(async () => {
+      if (this.isClosed) throw this.#state.refusal();
+      await this.discarded.inherit(log.discarded);
+    });
+  }
+
   /** Takes over the transactions that were verified for the log that this one replaces, but have no record yet. */
   inheritVerifications(log: Log): void {
     this.#state.producers.inheritVerifications(log.#state.producers);

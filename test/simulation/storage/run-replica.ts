@@ -169,6 +169,7 @@ class Replica extends World {
       ...{ logs: this.#logs, replicas: NO_REPLICAS, clock: this.#ports.clock, logger: loggerOf(this) },
       maxBytesPerSecond: () => 20_000,
       assign: async ({ directoryId }) => {
+        this.#checkSavedRecords();
         this.#assigned = directoryId;
         Object.assign(this.#model, { exportedStart: 0, mayHaveOldCopy: true });
       },
@@ -185,6 +186,19 @@ class Replica extends World {
     const model = this.#model;
     if (this.#fault === undefined)
       Object.assign(model, { flushedTo: model.writtenTo, exportedStart: model.leastStart });
+  }
+
+  /** Before a future log takes over, it must have the records that recovery has saved next to the current log. */
+  #checkSavedRecords(): void {
+    const future = this.#logs.futures.get(PLACE)?.log;
+    if (future === undefined || this.#fault !== undefined || this.#logs.get(PLACE) === undefined) return;
+    const { startup } = this.#machine.disk;
+    const savedBy = ({ directory }: Log): Buffer[] =>
+      startup
+        .list(directory)
+        .flatMap(({ name }) => (name.includes('.truncated') ? [startup.readFile(`${directory}/${name}`)!] : []));
+    if (savedBy(this.#log).every((bytes) => savedBy(future).some((copy) => copy.equals(bytes)))) return;
+    this.fail(new Violation('a move drops a .truncated file'));
   }
 
   #hasLogIn(logDir: string): boolean {

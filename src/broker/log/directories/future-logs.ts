@@ -149,7 +149,7 @@ export class FutureLogs {
     if (current?.log.mayHaveGaps === true) held.log.allowGaps();
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
-    } else if (isAssigned && contains(held.log, current.log)) {
+    } else if (isAssigned && contains(held.log, current.log) && (await inheritsDiscarded(held.log, current))) {
       const replace = async (): Promise<Log> => {
         await complete(current.log, held.log);
         await this.#putInPlace(current, held);
@@ -187,6 +187,7 @@ export class FutureLogs {
     await current.log.handOver(async () => {
       await catchUp();
       const { log, home } = held;
+      await log.inheritDiscarded(current.log);
       await complete(current.log, log);
       try {
         if (home.id !== undefined) await assign(home.id);
@@ -256,6 +257,16 @@ async function complete(from: Log, to: Log): Promise<void> {
   await to.inheritHoles(from);
   await to.flush();
   await to.saveManifest();
+}
+
+/** Whether the `.truncated` files of the current log will survive it. If not, the resumed move reports the error. */
+async function inheritsDiscarded(future: Log, { log, home }: HeldLog): Promise<boolean> {
+  // Nothing is removed from an offline directory.
+  if (home.isOffline) return true;
+  return future.inheritDiscarded(log).then(
+    () => true,
+    () => false,
+  );
 }
 
 function copyState(from: Log, to: Log): void {

@@ -236,10 +236,14 @@ export class LogDiscovery {
   /** Removes a duplicate log, once the log that replaces it is durable. */
   async #keepOnly(kept: HeldLog, spare: HeldLog): Promise<HeldLog> {
     try {
+      await kept.log.inheritDiscarded(spare.log);
       await kept.log.flush();
     } catch (err) {
       const fields = { err, directory: spare.log.directory };
-      this.#options.logger.warn(fields, 'keeping a duplicate log, because the other copy could not be flushed');
+      this.#options.logger.warn(
+        fields,
+        'keeping a duplicate log, because the other copy could not be completed and flushed',
+      );
       await spare.log.abandon();
       return kept;
     }

@@ -189,12 +189,17 @@ export async function keepBytes(
 export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: string): Promise<void> {
   for (const { name } of await fs.list(directory)) {
     if (offsetOfKept(name, '.damaged') === undefined) continue;
-    const source = await fs.open(`${directory}/${name}`, { readOnly: true });
-    await writing(fs, `${toDirectory}/${name}`, async (target) =>
-      copy(source, target, { from: 0, to: await source.size(), at: 0 }),
-    ).finally(() => source.close());
+    await copyFile(fs, `${directory}/${name}`, `${toDirectory}/${name}`);
   }
   await fs.syncDirectory(toDirectory);
+}
+
+/** Copies a file and flushes the copy, but not its directory. */
+export async function copyFile(fs: FileSystem, from: string, to: string): Promise<void> {
+  const source = await fs.open(from, { readOnly: true });
+  await writing(fs, to, async (target) => copy(source, target, { from: 0, to: await source.size(), at: 0 })).finally(
+    () => source.close(),
+  );
 }
 
 /** Records a hole of which no bytes remain, with an empty `.damaged` file. Returns the file's path. */
