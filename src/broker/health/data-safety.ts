@@ -9,7 +9,7 @@ import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
 import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
-  readonly logs: Pick<LogManager, 'all' | 'replayLeftovers'>;
+  readonly logs: Pick<LogManager, 'all' | 'orphanedFiles'>;
   readonly expiryClock: Pick<ExpiryClock, 'jump' | 'deliveryLagMs'>;
 }
 
@@ -49,7 +49,7 @@ function lossOf({ logs }: DataSafetySources): { readonly affected: Log[]; readon
     if (own.length > 0) affected.push(log);
     files.push(...own);
   }
-  return { affected, files: [...files, ...logs.replayLeftovers()] };
+  return { affected, files: [...files, ...logs.orphanedFiles()] };
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {

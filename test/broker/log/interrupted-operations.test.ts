@@ -1,6 +1,7 @@
 /** Crashes during maintenance work. Some of their effects only appear after a second restart. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { dataSafetyProblems } from '../../../src/broker/health/data-safety.ts';
 import { LogCopy } from '../../../src/broker/log/directories/log-copy.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
@@ -315,4 +316,83 @@ it('new records do not count as flushed after recovery has truncated a log below
   await commit((await start(fs)).log, values('w', 3));
   fs.kill();
   expect((await start(fs)).log.recoveryPoint).toBeLessThanOrEqual(2);
+});
+
+const SAVED = 'orders-0/00000000000000000001.log.truncated';
+
+/** Starts with a log on the first of two disks that has saved its truncated record `cut` to a file. */
+async function startTruncated(fs: MemoryFileSystem, isLoss = false) {
+  const started = await start(fs, {}, TWO_DISKS);
+  await commit(started.log, ['kept', 'cut']);
+  await started.log.truncateTo(1, { reason: 'of a test', isLoss });
+  if (!isLoss) await fs.setModifiedMs(`/data/${SAVED}`, 1000);
+  return started;
+}
+
+function savedIn(fs: MemoryFileSystem, { directory }: Log): string[] {
+  const names = fs.startup.list(directory).filter(({ name }) => name.includes('.truncated'));
+  return names.map(({ name }) => String(fs.startup.readFile(`${directory}/${name}`)));
+}
+
+it('a move keeps truncated records, which still expire by their age and only in the ISR', async () => {
+  const fs = new MemoryFileSystem({ now: () => NOW });
+  const log = await move((await startTruncated(fs)).logs);
+  await log.discarded.expire(false);
+  expect(savedIn(fs, log)).toEqual([expect.stringContaining('cut')]);
+  await log.discarded.expire(true);
+  expect(savedIn(fs, log)).toEqual([]);
+});
+
+it('truncated records survive a power failure at any step of a move', async () => {
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(step) });
+    const first = await startTruncated(fs);
+    fs.powerOffAfter(step);
+    await move(first.logs).catch(() => {});
+    isDone = !fs.isPoweredOff;
+    fs.crash();
+    const again = await start(fs, {}, TWO_DISKS);
+    const log = again.log.directory.startsWith('/other') ? again.log : await move(again.logs);
+    expect(savedIn(fs, log), `step ${step}`).toContainEqual(expect.stringContaining('cut'));
+  }
+});
+
+it.each([
+  ['write', 'ENOSPC'],
+  ['read', 'EIO'],
+] as const)('a move that cannot %s truncated records fails, and can be repeated', async (operation, code) => {
+  const fs = new MemoryFileSystem();
+  const { logs, log } = await startTruncated(fs);
+  fs.inject({ operation, code, path: /truncated/, times: 1 });
+  await expect(move(logs)).rejects.toThrow(code);
+  expect([logs.get(TP) === log, logs.directories().some(({ isOffline }) => isOffline)]).toEqual([true, false]);
+  expect(savedIn(fs, await move(logs))).toEqual([expect.stringContaining('cut')]);
+});
+
+it('the removal of a duplicate log keeps its truncated records', async () => {
+  const fs = new MemoryFileSystem();
+  await (await startTruncated(fs)).logs.close();
+  await fs.makeDirectory('/other/orders-0');
+  for (const { name } of await fs.list('/data/orders-0')) {
+    await fs.writeFile(`/other/orders-0/${name}`, await fs.readFile(`/data/orders-0/${name}`));
+  }
+  await fs.writeFile(`/other/${SAVED}`, 'only copy');
+  const { log } = await start(fs, {}, TWO_DISKS);
+  expect(savedIn(fs, log)).toEqual([expect.stringContaining('cut'), 'only copy']);
+});
+
+it.each([
+  ['moved', move],
+  ['removed', (logs: LogManager) => logs.delete([TP])],
+])('health reports the lost records of a %s log, also after a restart', async (_, leave) => {
+  const fs = new MemoryFileSystem();
+  const problemsOf = (logs: LogManager) =>
+    dataSafetyProblems({ logs, expiryClock: { jump: undefined, deliveryLagMs: 0 } });
+  const { logs } = await startTruncated(fs, true);
+  await leave(logs);
+  expect(problemsOf(logs)).toEqual([expect.stringContaining('.log.lost')]);
+  await logs.close();
+  const again = await open(fs, {}, TWO_DISKS);
+  await drain();
+  expect(problemsOf(again)).toEqual([expect.stringContaining('.log.lost')]);
 });

@@ -16,7 +16,7 @@ import { Checker } from './check.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
 import { DAMAGES, damageFile, segmentFiles } from './damage.ts';
 import { existingPartitions, type Ledger, newLedger } from './ledger.ts';
-import { featuresOf, settingsFor, Workload } from './workload.ts';
+import { featuresOf, LOG_DIRS, settingsFor, Workload } from './workload.ts';
 
 const IDS = [1, 2, 3];
 const CALM_MS = 60_000;
@@ -160,6 +160,16 @@ class StorageCluster extends BrokerCluster {
         await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
       }
     }
+    // Such files stay behind when their log is moved or deleted.
+    const orphans = LOG_DIRS.flatMap((logDir) =>
+      disk.startup
+        .list(logDir)
+        .filter(({ name }) => name.endsWith('-delete') && this.#electedUncleanly.has(name.split('.')[0]))
+        .flatMap(({ name }) => disk.startup.list(`${logDir}/${name}`).map((file) => `${logDir}/${name}/${file.name}`)),
+    ).filter((path) => path.includes('.log.lost'));
+    for (const path of orphans) await this.finish(disk.remove(path));
+    // Health notices the deletion within 10 seconds.
+    if (orphans.length > 0) await this.run(11_000);
   }
 
   /** Checks that every replica of an uncompacted topic has all offsets, so that none depends on the leader's copy. */

@@ -70,10 +70,10 @@ export class LogDirectory {
   /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
   /**
-   * The paths of corrupt journals, and of the `.lost` files that journal replay has saved for logs that no longer exist.
+   * The paths of corrupt journals, and of the `.lost` files of logs that were deleted or moved away.
    * Only the operator deletes them.
    */
-  readonly replayLeftovers = new Set<string>();
+  readonly orphanedFiles = new Set<string>();
   /**
    * The batch in which a graceful shutdown flushes many logs. `open` begins it, because `syncfs` on a later descriptor
    * would miss a failed writeback that another process has already seen (ADR 0045).
@@ -239,7 +239,7 @@ export class LogDirectory {
     for (const { name, isDirectory } of entries) {
       if (!isDirectory) {
         const isLeftover = name.startsWith(DAMAGED_JOURNAL_FILE) || offsetOfKept(name, '.lost') !== undefined;
-        if (isLeftover) this.replayLeftovers.add(`${this.path}/${name}`);
+        if (isLeftover) this.orphanedFiles.add(`${this.path}/${name}`);
         // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
@@ -271,9 +271,9 @@ export class LogDirectory {
     this.shutdownBatch = undefined;
   }
 
-  /** Removes the paths of files that no longer exist from `replayLeftovers`. */
+  /** Removes the paths of files that no longer exist from `orphanedFiles`. */
   async forgetDeletedFiles(): Promise<void> {
-    for (const path of this.replayLeftovers) if (!(await this.#fs.exists(path))) this.replayLeftovers.delete(path);
+    for (const path of this.orphanedFiles) if (!(await this.#fs.exists(path))) this.orphanedFiles.delete(path);
   }
 
   /**

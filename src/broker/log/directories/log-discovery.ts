@@ -101,7 +101,7 @@ export class LogDiscovery {
     const { logs, leftovers } = await home.open();
     home.loadInventory((topic) => topicId?.(topic));
     for (const directory of leftovers)
-      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, logger));
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.orphanedFiles, logger));
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
   }
 
@@ -256,7 +256,9 @@ export class LogDiscovery {
     const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
     const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === ZERO_UUID || this.#isStray(topicId)) {
-      tasks.start('removing the future replica of a deleted log', () => removeLogFiles(fs, directory, logger));
+      tasks.start('removing the future replica of a deleted log', () =>
+        removeLogFiles(fs, directory, home.orphanedFiles, logger),
+      );
       return;
     }
     const assigned = assignedDirectory?.(topicId, topicPartition);

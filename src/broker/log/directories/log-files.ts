@@ -56,9 +56,14 @@ export function contentOf(fs: FileSystem, directory: string): 'log' | 'empty' | 
 
 /**
  * Deletes a log's files, and also its directory unless it contains other files. `.lost` files stay, because they may be
- * the only copy of acknowledged records.
+ * the only copy of acknowledged records. Their paths are added to `orphanedFiles`.
  */
-export async function removeLogFiles(fs: FileSystem, directory: string, logger: Logger): Promise<void> {
+export async function removeLogFiles(
+  fs: FileSystem,
+  directory: string,
+  orphanedFiles: Set<string>,
+  logger: Logger,
+): Promise<void> {
   const entries = await fs.list(directory).catch((error: unknown) => {
     if (codeOf(error) === 'ENOENT') return [];
     throw error;
@@ -68,6 +73,7 @@ export async function removeLogFiles(fs: FileSystem, directory: string, logger: 
   const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
   const removable = own.filter(({ name }) => offsetOfKept(name, '.lost') === undefined);
   if (removable.length === entries.length) return fs.remove(directory);
+  for (const { name } of own) if (offsetOfKept(name, '.lost') !== undefined) orphanedFiles.add(`${directory}/${name}`);
   for (const { name } of removable) await fs.remove(`${directory}/${name}`);
   const kept =
     removable.length < own.length

@@ -196,9 +196,9 @@ export class LogManager {
     return this.#directories.all.some(({ inventory }) => inventory.has(partitionName(tp), topicId));
   }
 
-  /** The paths of the corrupt journals and `.lost` files that journal replay has left in the log directories. */
-  replayLeftovers(): string[] {
-    return this.#directories.all.flatMap((home) => [...home.replayLeftovers]);
+  /** The paths of the corrupt journals and of the `.lost` files that belong to no current log. */
+  orphanedFiles(): string[] {
+    return this.#directories.all.flatMap((home) => [...home.orphanedFiles]);
   }
 
   directoryId(tp: TopicPartition): string | undefined {

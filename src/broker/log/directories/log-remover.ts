@@ -47,11 +47,12 @@ export class LogRemover {
       await log.abandon();
       return;
     }
+    for (const path of log.discarded.lostFiles) home.orphanedFiles.add(path);
     const timer = clock.after(log.config.fileDeleteDelayMs, () => {
       this.#renamed.delete(log);
       tasks.start('removing a deleted log', async () => {
         await log.abandon();
-        await removeLogFiles(fs, directory, logger);
+        await removeLogFiles(fs, directory, home.orphanedFiles, logger);
       });
     });
     this.#renamed.set(log, timer);
