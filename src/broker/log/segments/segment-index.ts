@@ -38,6 +38,8 @@ export class SegmentIndex {
   #storedChecksum: number | undefined;
   #hasTransactionFile: boolean;
   #isWritten: boolean;
+  /** Whether the checkpointed recovery point may be at the segment's end, so that startup would trust torn files. */
+  #mayBeTrusted = false;
 
   /** @param there indicates which index files already exist on disk */
   constructor(
@@ -90,7 +92,7 @@ export class SegmentIndex {
    * Returns the active segment's indexes so that the caller can modify them, and marks the index files as out of date.
    */
   get changing(): ActiveIndexes {
-    this.#isWritten = false;
+    this.#isWritten = this.#mayBeTrusted = false;
     return this.active;
   }
 
@@ -113,6 +115,7 @@ export class SegmentIndex {
   resume(indexes: ActiveIndexes): void {
     this.#active = indexes;
     this.#isWritten = false;
+    this.#mayBeTrusted = true;
     this.#transactions = undefined;
     this.forget();
   }
@@ -129,12 +132,17 @@ export class SegmentIndex {
   async write(sync: boolean): Promise<void> {
     const indexes = this.#unwritten;
     if (indexes === undefined) return;
-    const { fs } = this.#files.storage;
+    const { fs, directory } = this.#files.storage;
     const [index, timeIndex, transactionIndex] = this.#paths();
     const { offsets, times, transactions } = indexes;
     this.forget();
     this.#writes++;
     await this.#files.inTurn(async () => {
+      // Only a shutdown does not flush. It writes the last segment, which is always validated after a crash.
+      if (sync && this.#mayBeTrusted) {
+        await fs.remove(index);
+        await fs.syncDirectory(directory);
+      }
       const writing = [fs.writeFile(timeIndex, times.bytes, { sync })];
       if (transactions.count > 0 || this.#hasTransactionFile) {
         writing.push(fs.writeFile(transactionIndex, transactions.bytes, { sync }));
@@ -150,12 +158,7 @@ export class SegmentIndex {
 
   /** Invalidates the old index files, and then replaces them with the indexes that were rebuilt during recovery. */
   async replace(indexes: ActiveIndexes): Promise<void> {
-    const { fs, directory } = this.#files.storage;
-    const [index] = this.#paths();
-    await this.#files.inTurn(async () => {
-      await fs.remove(index);
-      await fs.syncDirectory(directory);
-    });
+    this.#mayBeTrusted = true;
     this.#transactions = indexes.transactions;
     this.#unwritten = indexes;
     await this.write(true);
