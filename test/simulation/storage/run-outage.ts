@@ -3,6 +3,7 @@
  * election must not destroy an acknowledged record that any disk still has. The controller is on a fourth node.
  */
 import { dirname } from 'node:path/posix';
+import { batches } from '../../../protocol/records/batch.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
@@ -146,6 +147,19 @@ class Outage extends BrokerCluster {
     await this.until('all replicas are in sync', isWhole, SOON_MS);
   }
 
+  /**
+   * Whether the leader has a corrupt epoch before its last batch, as when the journal has restored later batches.
+   * Replication stops there (ADR 0087).
+   */
+  get isBlockedByCorruptEpoch(): boolean {
+    const { leader, leaderEpoch } = this.registration;
+    const { startup } = this.machine(leader).disk;
+    const stored = this.#pathsOn(leader, /\.log$/)
+      .sort()
+      .flatMap((path) => [...batches(startup.readFile(path)!)]);
+    return stored.slice(0, -1).some(({ partitionLeaderEpoch }) => partitionLeaderEpoch > leaderEpoch);
+  }
+
   /** The acknowledged values that the given replicas have in files that match `pattern`. */
   stored(ids: readonly number[], pattern: RegExp): string[] {
     const contents = ids.flatMap((id) =>
@@ -196,6 +210,7 @@ async function damageOne(world: Outage, isDurable: boolean, hasElr: boolean): Pr
     if (String(world.registration.isr) === String(victim)) await world.electWithout(victim);
   }
   await world.checkLeader();
+  if (isDurable && victimStop === 'power cut' && world.isBlockedByCorruptEpoch) return;
   await world.untilInSync();
   for (const id of REPLICAS) {
     if (world.stored([id], /\.log$/).length < world.values.length) throw new Violation(`incomplete replica: ${id}`);
