@@ -253,6 +253,7 @@ class LogLoader {
     if (facts === undefined) return;
     if (await this.#disproves(facts)) return this.#manifest?.discard(this.#names);
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
+    await this.#completeLocalRetention(facts);
     // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
@@ -272,6 +273,19 @@ class LogLoader {
         this.#shortened.add(baseOffset);
         this.#indexed.delete(baseOffset);
       }
+    }
+  }
+
+  /**
+   * Removes the uploaded segments whose removal a crash has interrupted. The manifest no longer has the transactions
+   * that are open where they start.
+   */
+  async #completeLocalRetention({ localStartOffset = 0, segments }: LogFacts): Promise<void> {
+    if (this.#options.config.tiering === null || !this.#segments.has(localStartOffset)) return;
+    if (segments.some(([baseOffset]) => baseOffset < localStartOffset)) return;
+    for (const segment of [...this.#segments.values(undefined, localStartOffset)]) {
+      this.#segments.delete(segment.baseOffset);
+      await segment.remove();
     }
   }
 

@@ -284,6 +284,18 @@ describe('an open transaction', () => {
   });
 });
 
+it('startup removes an uploaded segment that a crash has brought back without its producer snapshot', async () => {
+  const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: 1, copyLagMs: 0, copyLagBytes: 0 };
+  const { fs, logs, log, open } = await threeSegments();
+  const bytes = await fs.readFile(segment(2));
+  log.updateConfig({ ...log.config, tiering });
+  log.tiered.remote = { copiedUntil: () => 4 } as unknown as RemotePart;
+  await logs.cleanup();
+  fs.kill();
+  await fs.writeFile(segment(2), bytes);
+  expect((await open({ tiering })).get(ORDERS)).toMatchObject({ logStartOffset: 0, localStartOffset: 4 });
+});
+
 it('bit rot after a hole does not keep read_committed consumers from the records before it', async () => {
   const { fs, logs, log, open } = await threeSegments();
   log.updateConfig({ ...log.config, segmentBytes: 1000 });
