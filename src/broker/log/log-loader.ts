@@ -593,6 +593,9 @@ class LogLoader {
           break;
         }
         await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
+      } else if (nextOffset < segment.baseOffset && segment.baseOffset <= this.#logStartOffset) {
+        // The gap may have held transaction markers, which must not be waited for.
+        this.#producers.forgetOpenTransactions();
       }
       if (this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
         await this.#loadProducers(segment.baseOffset);
