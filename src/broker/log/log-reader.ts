@@ -129,7 +129,7 @@ export class LogReader {
         if (located !== undefined) return located;
       }
       const read = await this.#orFail(segment.read(from, end, maxBytes, minOneMessage, this.#log.tail.buffers));
-      if (read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) > from)) {
+      if (read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) !== from)) {
         await this.#verifySearch(segment, from);
       }
       if (read !== undefined) {
@@ -166,7 +166,7 @@ export class LogReader {
     const found = await this.#orFail(locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes));
     if (found === undefined) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
-    if (baseOffset > from) await this.#verifySearch(segment, from);
+    if (baseOffset !== from) await this.#verifySearch(segment, from);
     const region: FileRegion = {
       length: sizeInBytes,
       fill: (piece, at) => {
@@ -205,8 +205,7 @@ export class LogReader {
       const position = await segment.startFor(Math.max(before, logStartOffset));
       for await (const located of segment.scanToEnd(position)) {
         for (const { batch } of located) {
-          this.#verify(batch);
-          if (batch.maxTimestamp < roughly || batch.lastOffset < logStartOffset) continue;
+          if (!this.#isLive(batch) || batch.maxTimestamp < roughly) continue;
           const found = await this.#findIn(batch, timestamp, logStartOffset);
           if (found !== undefined) return this.#toResult(batch, found);
         }
@@ -220,7 +219,6 @@ export class LogReader {
   }
 
   async #searchMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
-    const { logStartOffset } = this.#log;
     let holder: SearchedSegment | undefined;
     // A record without a timestamp is treated as having timestamp −1, so it is returned only if no record has a
     // timestamp.
@@ -239,8 +237,7 @@ export class LogReader {
     const position = await holder.startFor(Math.max(offset, indexed));
     for await (const located of holder.scanToEnd(position)) {
       for (const { batch } of located) {
-        this.#verify(batch);
-        if (batch.maxTimestamp < max || batch.lastOffset < logStartOffset) continue;
+        if (!this.#isLive(batch) || batch.maxTimestamp < max) continue;
         const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
         if (found !== undefined) return this.#toResult(batch, found);
       }
@@ -248,8 +245,13 @@ export class LogReader {
     return null;
   }
 
-  #verify(batch: BatchView): void {
-    if (!batch.isValid()) throw new CorruptBatchError(this.#log.name, baseOffsetAt(batch.buffer, batch.start));
+  /** Whether the batch is above the log start offset. If so, it must be intact, since a lookup trusts its header. */
+  #isLive(batch: BatchView): boolean {
+    const { name, logStartOffset } = this.#log;
+    const baseOffset = baseOffsetAt(batch.buffer, batch.start);
+    if (baseOffset <= batch.lastOffset && batch.lastOffset < logStartOffset) return false;
+    if (batch.isValid()) return true;
+    throw new CorruptBatchError(name, baseOffset);
   }
 
   async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {

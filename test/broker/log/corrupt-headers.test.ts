@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { append, batch, DIRECTORY, NOW, openLog, values } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixture.ts';
 
 const RECORDS = 12;
 const PER_SEGMENT = 4;
@@ -71,5 +71,20 @@ it.each([4, 5, 6])(
       return log.sizeInBytes === 7 * BATCH_BYTES ? undefined : `leaves ${log.sizeInBytes / BATCH_BYTES} batches`;
     });
     expect(faults).toEqual([]);
+  },
+);
+
+it.each([0, 1, 2, 3])(
+  'a batch of several records is not served if bit %i of its base offset is cleared',
+  async (bit) => {
+    const { log, fs, reopen } = await openLog();
+    for (const prefix of 'abcde') await append(log, batch(values(prefix, 5)));
+    await log.close();
+    const path = `${DIRECTORY}/${'0'.repeat(20)}.log`;
+    const bytes = await fs.readFile(path);
+    // The fourth batch starts at offset 15.
+    bytes[(3 * bytes.length) / 5 + 7]! ^= 1 << bit;
+    await fs.writeFile(path, bytes);
+    await expect(readAll(await reopen({ wasCleanlyClosed: true }))).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
   },
 );
