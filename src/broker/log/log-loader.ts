@@ -280,10 +280,11 @@ class LogLoader {
    * Removes the uploaded segments whose removal a crash has interrupted. The manifest no longer has the transactions
    * that are open where they start.
    */
-  async #completeLocalRetention({ localStartOffset = 0, segments }: LogFacts): Promise<void> {
-    if (this.#options.config.tiering === null || !this.#segments.has(localStartOffset)) return;
-    if (segments.some(([baseOffset]) => baseOffset < localStartOffset)) return;
-    for (const segment of [...this.#segments.values(undefined, localStartOffset)]) {
+  async #completeLocalRetention({ expiredBelow }: LogFacts): Promise<void> {
+    if (this.#options.config.tiering === null || expiredBelow === undefined || !this.#segments.has(expiredBelow))
+      return;
+    for (const segment of [...this.#segments.values(undefined, expiredBelow)]) {
+      this.#logger.info({ path: segment.path('.log') }, 'removing an expired local segment that a crash has left');
       this.#segments.delete(segment.baseOffset);
       await segment.remove();
     }

@@ -48,6 +48,8 @@ export class LogState {
   #highWatermark: number;
   #recoveryPoint: number;
   #truncations = 0;
+  /** See `LogFacts.expiredBelow`. */
+  #expiredBelow: number | undefined;
   /** The offsets without records that the last truncation left at the end of the log. */
   #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
   #lastFlushMs: number;
@@ -202,6 +204,7 @@ export class LogState {
    */
   saveManifest(leaving: readonly Segment[] = []): Promise<boolean> {
     for (const segment of leaving) this.#unlisted.add(segment);
+    if (leaving.length > 0) this.#expiredBelow = this.#segments.higher(leaving.at(-1)!.baseOffset)?.[0];
     return this.#manifestWrites.run(async () => {
       const facts = this.#unsavedFacts;
       return facts === undefined || this.#manifest!.writeOrWithdraw(facts);
@@ -246,6 +249,7 @@ export class LogState {
     return {
       logStartOffset: this.#logStartOffset,
       ...(first !== undefined && this.#localStartFacts(first.baseOffset)),
+      ...(first !== undefined && first.baseOffset === this.#expiredBelow && { expiredBelow: first.baseOffset }),
       mayHaveGaps: this.#mayHaveGaps,
       segments,
     };

@@ -296,6 +296,18 @@ it('startup removes an uploaded segment that a crash has brought back without it
   expect((await open({ tiering })).get(ORDERS)).toMatchObject({ logStartOffset: 0, localStartOffset: 4 });
 });
 
+it('startup keeps the oldest segment of a tiered log if the operator restores it after its loss', async () => {
+  const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
+  const { fs, logs, open } = await threeSegments();
+  await logs.close();
+  const bytes = await fs.readFile(segment(0));
+  await fs.remove(segment(0));
+  await (await open({ tiering })).close();
+  await fs.writeFile(segment(0), bytes);
+  await fs.remove(`${segment(0)}.damaged`);
+  expect((await open({ tiering })).get(ORDERS)).toMatchObject({ localStartOffset: 0 });
+});
+
 it('bit rot after a hole does not keep read_committed consumers from the records before it', async () => {
   const { fs, logs, log, open } = await threeSegments();
   log.updateConfig({ ...log.config, segmentBytes: 1000 });

@@ -21,6 +21,8 @@ export interface LocalStartFacts {
 
 export interface LogFacts extends LocalStartFacts {
   readonly logStartOffset: number;
+  /** The offset below which local retention has just removed segments. A crash may bring them back. */
+  readonly expiredBelow?: number;
   /** Whether compaction may have left gaps between offsets, on this replica or on one that it copied. */
   readonly mayHaveGaps: boolean;
   /**
