@@ -743,9 +743,12 @@ class LogLoader {
   }
 
   async #removeSnapshotsWhere(shouldRemove: (offset: number) => boolean): Promise<void> {
-    for (const offset of [...this.#snapshots].filter(shouldRemove)) {
+    const removed = [...this.#snapshots].filter(shouldRemove);
+    for (const offset of removed) {
       this.#snapshots.delete(offset);
       await this.#storage.fs.remove(`${this.#storage.directory}/${segmentFileName(offset, '.snapshot')}`);
     }
+    // If a power failure brought one back, it could describe other batches than the log has by then.
+    if (removed.length > 0) await this.#storage.fs.syncDirectory(this.#storage.directory);
   }
 }
