@@ -94,13 +94,19 @@ async function spoilAborts(replica: StoppedReplica): Promise<void> {
 }
 
 /** Changes a byte of the topic ID, which the metadata also has, or of the journal, which the page cache makes needless. */
-async function flipRedundant({ world, disk, directory }: StoppedReplica): Promise<void> {
+async function flipRedundant({ world, disk, directory, model }: StoppedReplica): Promise<void> {
   const journal = `${dirname(directory)}/.samsa-journal`;
   const path = (await disk.exists(journal)) ? journal : `${directory}/partition.metadata`;
   const bytes = await disk.readFile(path);
   const at = path === journal ? bytes.indexOf('value', world.count(1, 4) * 4096) : bytes.length - 10;
   if (at < 0) return;
   world.tell(`change byte ${at} of ${path}`);
+  if (path === journal) {
+    // The batch is now only in the page cache, so a power failure may lose it and later ones (docs/guarantees.md).
+    const [value] = /^value \d*/.exec(bytes.toString('latin1', at, at + 16)) ?? ['value'];
+    const batch = model.batches.find((each) => each.bytes.includes(value));
+    model.flushedTo = Math.min(model.flushedTo, batch?.baseOffset ?? model.end);
+  }
   bytes[at] = bytes[at] === 0x41 ? 0x42 : 0x41;
   await disk.writeFile(path, bytes, { sync: true });
 }

@@ -58,6 +58,8 @@ export class ReplicaModel {
   hadFullDisk = false;
   /** Whether a move may have left an old copy, which startup prefers if it has all of the log's batches and more. */
   mayHaveOldCopy = false;
+  /** Damage that cost no records, as when it was below the log start offset, and so was never repaired. */
+  readonly earlierDamage: DamagedRange[] = [];
   /** The batches that were truncated since the last append. */
   #truncated: ModelBatch[] = [];
   readonly #endedEpochs = new Set<number>();

@@ -177,6 +177,7 @@ class Replica extends World {
     // Another leader may let the replica continue from what an interrupted reset has left.
     if (this.#reset !== undefined && this.#hadSnapshots) await this.#model.checkAborts(this.#log);
     await this.#reset?.();
+    if (this.#isOldHoleBack) await this.#restartAt(this.#model.end + 1, false);
     await this.#check();
     if (this.#model.hasTornTimeIndexes) await this.#expireByTime();
     this.#moves.resume();
@@ -197,7 +198,9 @@ class Replica extends World {
       startup
         .list(directory)
         .flatMap(({ name }) => (name.includes('.truncated') ? [startup.readFile(`${directory}/${name}`)!] : []));
-    if (savedBy(this.#log).every((bytes) => savedBy(future).some((copy) => copy.equals(bytes)))) return;
+    // A file whose flush has failed may have turned into zeros since it was copied.
+    const saved = savedBy(this.#log).filter((bytes) => bytes.some((byte) => byte !== 0));
+    if (saved.every((bytes) => savedBy(future).some((copy) => copy.equals(bytes)))) return;
     this.fail(new Violation('a move drops a .truncated file'));
   }
 
@@ -260,6 +263,14 @@ class Replica extends World {
     return this.#logs.get(PLACE)!;
   }
 
+  /** Whether the start offset was lost with the manifest, which has uncovered real damage in deleted records. */
+  get #isOldHoleBack(): boolean {
+    const { damagedFrom = -1 } = this.#log;
+    const { earlierDamage, mostStart } = this.#model;
+    const isDamaged = earlierDamage.some(({ from, to }) => from <= damagedFrom && damagedFrom < to);
+    return this.#fault === undefined && this.#damaged === undefined && isDamaged && damagedFrom < mostStart;
+  }
+
   async #check(): Promise<void> {
     if (this.#fault !== undefined) return;
     const model = this.#model;
@@ -267,6 +278,7 @@ class Replica extends World {
     this.checks++;
     await this.#closeCopiedHole();
     if (this.#damaged !== undefined) {
+      if (lostFrom === undefined) model.earlierDamage.push(this.#damaged);
       await this.#moveHole();
       // A follower refetches what it has lost.
       const offset = Math.min(lostFrom ?? model.end, this.#log.logEndOffset);
@@ -423,9 +435,9 @@ class Replica extends World {
   }
 
   /** Skips to `offset`, because the leader has deleted the earlier records or has them in remote storage only. */
-  async #restartAt(offset: number): Promise<void> {
+  async #restartAt(offset: number, mayBeRemote = true): Promise<void> {
     const model = this.#model;
-    const isRemote = this.#config.tiering !== null && this.#damaged === undefined && this.chance(0.5);
+    const isRemote = mayBeRemote && this.#config.tiering !== null && this.#damaged === undefined && this.chance(0.5);
     while (isRemote && model.end < offset) model.next();
     const { disk } = this.#machine;
     const isAlone = !model.mayHaveOldCopy && this.#logs.futures.get(PLACE) === undefined;
