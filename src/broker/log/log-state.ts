@@ -417,6 +417,7 @@ export class LogState {
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
     await this.leaveJournal();
+    await old.beforeRoll();
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
     if (this.#mayHaveGaps) await this.flushTo(baseOffset);

@@ -203,6 +203,34 @@ describe('an aborted transaction', () => {
     expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
   });
 
+  it('stays aborted if its segment is sealed right after recovery, and the index cannot be written', async () => {
+    const { fs, open } = await aborted(1000);
+    await fs.remove(index(0));
+    const log = (await open()).get(ORDERS)!;
+    log.updateConfig({ ...log.config, segmentBytes: 100 });
+    log.allowGaps();
+    const mend = fs.inject({ operation: 'write', path: /index$/, code: 'EIO' });
+    await append(log, batch(['c'])).catch(() => {});
+    await log.abandon();
+    mend();
+    fs.kill();
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
+  it('does not hang if its marker is lost in a power failure after its records were deleted', async () => {
+    const { fs, open } = await aborted(100);
+    const logs = await open();
+    logs.get(ORDERS)!.updateHighWatermark(3);
+    logs.get(ORDERS)!.incrementLogStartOffset(2);
+    await logs.get(ORDERS)!.saveManifest();
+    fs.kill();
+    await fs.remove('/a/recovery-point-offset-checkpoint');
+    await fs.writeFile(segment(1), '');
+    const log = (await open()).get(ORDERS)!;
+    log.updateHighWatermark(3);
+    expect(log.lastStableOffset).toBe(3);
+  });
+
   it('does not hang if its marker is damaged after its records were deleted', async () => {
     const { fs, open } = await aborted(1000);
     const logs = await open();

@@ -38,7 +38,7 @@ export class SegmentIndex {
   #storedChecksum: number | undefined;
   #hasTransactionFile: boolean;
   #isWritten: boolean;
-  /** Whether the checkpointed recovery point may be at the segment's end, so that startup would trust torn files. */
+  /** Whether the checkpointed recovery point may be at the segment's end, although its files may be wrong. */
   #mayBeTrusted = false;
 
   /** @param there indicates which index files already exist on disk */
@@ -132,17 +132,12 @@ export class SegmentIndex {
   async write(sync: boolean): Promise<void> {
     const indexes = this.#unwritten;
     if (indexes === undefined) return;
-    const { fs, directory } = this.#files.storage;
+    const { fs } = this.#files.storage;
     const [index, timeIndex, transactionIndex] = this.#paths();
     const { offsets, times, transactions } = indexes;
     this.forget();
     this.#writes++;
     await this.#files.inTurn(async () => {
-      // Only a shutdown does not flush. It writes the last segment, which is always validated after a crash.
-      if (sync && this.#mayBeTrusted) {
-        await fs.remove(index);
-        await fs.syncDirectory(directory);
-      }
       const writing = [fs.writeFile(timeIndex, times.bytes, { sync })];
       if (transactions.count > 0 || this.#hasTransactionFile) {
         writing.push(fs.writeFile(transactionIndex, transactions.bytes, { sync }));
@@ -158,10 +153,23 @@ export class SegmentIndex {
 
   /** Invalidates the old index files, and then replaces them with the indexes that were rebuilt during recovery. */
   async replace(indexes: ActiveIndexes): Promise<void> {
-    this.#mayBeTrusted = true;
+    await this.#invalidate();
     this.#transactions = indexes.transactions;
     this.#unwritten = indexes;
     await this.write(true);
+  }
+
+  /** Call this before the segment gets a successor, after which startup may trust its files. */
+  async beforeRoll(): Promise<void> {
+    if (this.#mayBeTrusted) await this.#invalidate();
+  }
+
+  #invalidate(): Promise<void> {
+    const { fs, directory } = this.#files.storage;
+    return this.#files.inTurn(async () => {
+      await fs.remove(this.#files.path('.index'));
+      await fs.syncDirectory(directory);
+    });
   }
 
   #paths(): [index: string, timeIndex: string, transactionIndex: string] {

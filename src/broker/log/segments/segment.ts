@@ -200,6 +200,11 @@ export class Segment {
     this.#sizeInBytes = this.#stagedBytes;
   }
 
+  /** See `SegmentIndex.beforeRoll`. */
+  beforeRoll(): Promise<void> {
+    return this.#index.beforeRoll();
+  }
+
   /** Seals the segment against further appends. The indexes stay readable. Call `writeIndexes` afterwards. */
   seal(): void {
     this.#index.active.times.maybeAppend(this.#largest!.timestamp, this.#largest!.offset);
