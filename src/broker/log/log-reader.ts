@@ -203,12 +203,10 @@ export class LogReader {
       if ((await segment.largestTimestamp()).timestamp < roughly) continue;
       const before = await segment.withIndexes(({ times }) => times.lookup(roughly).offset);
       const position = await segment.startFor(Math.max(before, logStartOffset));
-      for await (const located of segment.scanToEnd(position)) {
-        for (const { batch } of located) {
-          if (!this.#isLive(batch) || batch.maxTimestamp < roughly) continue;
-          const found = await this.#findIn(batch, timestamp, logStartOffset);
-          if (found !== undefined) return this.#toResult(batch, found);
-        }
+      for await (const batch of this.#liveBatches(segment, position)) {
+        if (batch.maxTimestamp < roughly) continue;
+        const found = await this.#findIn(batch, timestamp, logStartOffset);
+        if (found !== undefined) return this.#toResult(batch, found);
       }
     }
     return null;
@@ -235,23 +233,28 @@ export class LogReader {
     this.#checkReadable();
     const indexed = await holder.withIndexes(({ times }) => times.lookup(max).offset);
     const position = await holder.startFor(Math.max(offset, indexed));
-    for await (const located of holder.scanToEnd(position)) {
-      for (const { batch } of located) {
-        if (!this.#isLive(batch) || batch.maxTimestamp < max) continue;
-        const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
-        if (found !== undefined) return this.#toResult(batch, found);
-      }
+    for await (const batch of this.#liveBatches(holder, position)) {
+      if (batch.maxTimestamp < max) continue;
+      const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
+      if (found !== undefined) return this.#toResult(batch, found);
     }
     return null;
   }
 
-  /** Whether the batch is above the log start offset. If so, it must be intact, since a lookup trusts its header. */
-  #isLive(batch: BatchView): boolean {
+  /** Yields the batches that end at or above the log start offset. They are verified, since lookups trust headers. */
+  async *#liveBatches(segment: SearchedSegment, position: number): AsyncGenerator<BatchView> {
     const { name, logStartOffset } = this.#log;
-    const baseOffset = baseOffsetAt(batch.buffer, batch.start);
-    if (baseOffset <= batch.lastOffset && batch.lastOffset < logStartOffset) return false;
-    if (batch.isValid()) return true;
-    throw new CorruptBatchError(name, baseOffset);
+    let failure: CorruptBatchError | undefined;
+    for await (const located of segment.scanToEnd(position)) {
+      for (const { batch } of located) {
+        const baseOffset = baseOffsetAt(batch.buffer, batch.start);
+        // Only its successor can show that a corrupt batch has been deleted.
+        if (failure !== undefined && baseOffset > logStartOffset) throw failure;
+        failure = batch.isValid() ? undefined : new CorruptBatchError(name, baseOffset);
+        if (failure === undefined && batch.lastOffset >= logStartOffset) yield batch;
+      }
+    }
+    if (failure !== undefined) throw failure;
   }
 
   async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {
