@@ -183,7 +183,8 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
     from: damage === 'lose' ? baseOffset : from,
     to: !isFlushed ? model.end : damage === 'lose' || damage === 'shorten' ? segmentEnd : to,
     isReported: isFlushed && hasManifest && !model.hadFullDisk && (isGraceful || segmentEnd < model.writtenTo),
-    needsCleanStart: isLast && damage === 'offset',
+    // The batch also becomes the last one once recovery has cut the unflushed segments after it.
+    needsCleanStart: damage === 'offset' && (isLast || (!isFlushed && start + sizeInBytes === ends.at(-1))),
   };
 }
 
