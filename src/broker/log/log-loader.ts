@@ -272,6 +272,10 @@ class LogLoader {
       } else if (segment !== undefined && segment.sizeInBytes < flushedBytes) {
         this.#shortened.add(baseOffset);
         this.#indexed.delete(baseOffset);
+      } else if (segment !== undefined && flushedBytes > 0 && segment.sizeInBytes > flushedBytes) {
+        // The file was restored after a loss, so whatever was derived without it is wrong.
+        this.#indexed.delete(baseOffset);
+        await this.#removeSnapshotsWhere((offset) => offset > baseOffset);
       }
     }
   }

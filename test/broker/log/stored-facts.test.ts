@@ -231,6 +231,16 @@ describe('an aborted transaction', () => {
     expect(log.lastStableOffset).toBe(3);
   });
 
+  it.each([0, 1])('stays aborted if its segment %i is lost, and restored after a restart', async (offset) => {
+    const { fs, open } = await aborted(100);
+    const bytes = await fs.readFile(segment(offset));
+    await fs.remove(segment(offset));
+    await (await open()).close();
+    await fs.writeFile(segment(offset), bytes);
+    await fs.remove(`${segment(offset)}.damaged`);
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
   it('does not hang if its marker is damaged after its records were deleted', async () => {
     const { fs, open } = await aborted(1000);
     const logs = await open();

@@ -31,6 +31,7 @@ import {
   damageFile,
   derivedFiles,
   offline,
+  restoreSegment,
   segmentFiles,
   spoilTransactionIndex,
   tearFile,
@@ -442,6 +443,20 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
         });
       }
     }
+  }
+  for (const { path, isActive } of segmentFiles(shutdown.disk)) {
+    if (isActive || (++count + seed) % stride !== 0) continue;
+    checked++;
+    await findings.note(`lose and later restore ${path}`, async () => {
+      const damaged = new Bench(seed + count, shutdown);
+      await damageFile(damaged.machine.disk, path, 'lose');
+      await damaged.boot();
+      await damaged.stop();
+      const restored = new Bench(seed + count, damaged.capture());
+      await restoreSegment(restored.machine.disk, path, shutdown.disk.startup.readFile(path)!);
+      await restored.boot();
+      await restored.check();
+    });
   }
   for (const path of derivedFiles(shutdown.disk)) {
     // There are few such files, so a sample needs more of them.

@@ -96,6 +96,17 @@ export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage)
   });
 }
 
+/** Puts a lost segment back and deletes the record of its loss, as an operator with a backup would. */
+export function restoreSegment(disk: MemoryFileSystem, path: string, bytes: Buffer): Promise<void> {
+  const directory = dirname(path);
+  return offline(disk, `${directory}/partition.metadata`, async (copy) => {
+    await copy.replaceFile(path, bytes);
+    for (const { name } of await copy.list(directory)) {
+      if (name.endsWith('.damaged')) await copy.remove(`${directory}/${name}`);
+    }
+  });
+}
+
 /**
  * Copies the log with the segment at `path` to the other log directory, as an interrupted move would leave it. Returns
  * the path of the segment's copy.
