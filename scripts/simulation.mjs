@@ -57,10 +57,7 @@ const coverage = values.coverage
   ? join(directory, `coverage-${createHash('sha256').update(readFileSync(outfile)).digest('hex').slice(0, 12)}`)
   : undefined;
 
-/**
- * The maximum number of seeds per OS process. A limit is needed because a simulated broker that is killed during log
- * compaction is never garbage-collected.
- */
+/** The maximum number of seeds per OS process, which bounds any memory that killed brokers leave behind. */
 const SEEDS_A_PROCESS = 250;
 /** On the newest Node, with a large young generation, simulations take half as long as on Node 20. */
 const node = nodeOfPackage('node-newest');

@@ -32,6 +32,7 @@ import { runStorageCluster } from './storage/run-storage-cluster.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
 import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
+import { holdWaitersWeakly } from './weak-waits.ts';
 
 /** Runs one simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 type Simulation = (seed: number) => Promise<unknown>;
@@ -60,6 +61,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   raft: (seed) => troubledWorld(seed).run(),
 };
 
+holdWaitersWeakly();
 const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
 const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
