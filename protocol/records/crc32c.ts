@@ -37,6 +37,11 @@ export function crc32(data: Buffer, start = 0, end = data.length): number {
   return process.getBuiltinModule('node:zlib').crc32(data.subarray(start, end));
 }
 
+/** Continues the checksum of a batch or legacy message that is read in pieces. Start with 0. */
+export function extendChecksum(checksum: number, piece: Buffer, isLegacy: boolean): number {
+  return isLegacy ? process.getBuiltinModule('node:zlib').crc32(piece, checksum) : portable.buf(piece, checksum) >>> 0;
+}
+
 function portableCrc32c(bytes: Uint8Array): number {
   return portable.buf(bytes) >>> 0;
 }

@@ -149,7 +149,8 @@ export class LogReader {
 
   async #verifySearch(segment: Segment, offset: number): Promise<void> {
     const log = this.#log;
-    const isCurrent = () => log.segments.get(segment.baseOffset) === segment;
+    const { truncations } = log;
+    const isCurrent = () => log.segments.get(segment.baseOffset) === segment && log.truncations === truncations;
     if (!isCurrent()) return;
     await this.#orFail(verifySearch(segment, offset, () => log.endOffsetOf(segment))).catch((error: unknown) => {
       if (isCurrent()) throw error;

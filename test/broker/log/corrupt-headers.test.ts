@@ -88,3 +88,40 @@ it.each([0, 1, 2, 3])(
     await expect(readAll(await reopen({ wasCleanlyClosed: true }))).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
   },
 );
+
+describe('a read that starts after a large batch', () => {
+  /** Returns the bytes that ten reads at `from` take from the file. The log has the offsets 0, 2 to 4, and 5. */
+  async function bytesRead(from: number): Promise<number> {
+    const { log, fs, reopen } = await openLog();
+    const large = batch(['x'.repeat(400_000)]);
+    const small = [batch(['a', 'b', 'c'], { baseOffset: 2 }), batch(['d'], { baseOffset: 5 })];
+    await log.appendAsFollower(Buffer.concat([large, ...small]));
+    await log.close();
+    let bytes = 0;
+    const open = fs.open.bind(fs);
+    fs.open = async (...args) => {
+      const file = await open(...args);
+      const read = file.read.bind(file);
+      file.readNow = () => 0;
+      file.read = (buffer, at, length, position) => {
+        bytes += length;
+        return read(buffer, at, length, position);
+      };
+      return file;
+    };
+    const again = await reopen({ wasCleanlyClosed: true });
+    const limits = { maxBytes: 200, minOneMessage: true, isolation: 'logEnd' } as const;
+    for (const { nextOffset } of await Promise.all(values('', 10).map(() => again.read(from, limits)))) {
+      expect(nextOffset).toBe(6);
+    }
+    return bytes;
+  }
+
+  it('does not read that batch if it starts inside the next one', async () => {
+    expect(await bytesRead(3)).toBeLessThan(200_000);
+  });
+
+  it('reads that batch only once if it starts in a gap', async () => {
+    expect(await bytesRead(1)).toBeLessThan(1_000_000);
+  });
+});

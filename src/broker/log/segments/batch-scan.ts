@@ -13,14 +13,9 @@ type ReadAt = (position: number, buffer: Buffer) => Promise<Buffer>;
  * an incomplete batch ends the scan. A yielded batch is valid only until the next iteration, because the read buffer is
  * reused. Reusing it makes recovery three times as fast.
  */
-export async function* scanBatches(
-  readAt: ReadAt,
-  position: number,
-  end: number,
-  minChunkBytes = CHUNK_BYTES,
-): AsyncGenerator<LocatedBatch[]> {
+export async function* scanBatches(readAt: ReadAt, position: number, end: number): AsyncGenerator<LocatedBatch[]> {
   let at = position;
-  let chunkBytes = minChunkBytes;
+  let chunkBytes = CHUNK_BYTES;
   let memory = Buffer.alloc(0);
   while (at < end) {
     const length = Math.min(chunkBytes, end - at);
@@ -45,7 +40,7 @@ export async function* scanBatches(
       chunkBytes *= 4;
     } else {
       at += next;
-      chunkBytes = minChunkBytes;
+      chunkBytes = CHUNK_BYTES;
     }
   }
 }

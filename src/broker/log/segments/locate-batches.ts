@@ -28,7 +28,7 @@ export async function locateBatches(
 ): Promise<LocatedBatches | undefined> {
   const before = await segment.startFor(from);
   let baseOffset = from;
-  const position = await walk(segment, before, (buffer, at) => {
+  const position = await walkHeaders(segment, before, (buffer, at) => {
     baseOffset = baseOffsetAt(buffer, at);
     return lastOffsetAt(buffer, at) < from;
   });
@@ -37,7 +37,7 @@ export async function locateBatches(
   const known = await segment.startFor(bound - 1, limit);
   let nextOffset = from;
   let overlaps = false;
-  const end = await walk(segment, Math.max(known, position), (buffer, at, batchPosition) => {
+  const end = await walkHeaders(segment, Math.max(known, position), (buffer, at, batchPosition) => {
     const lastOffset = lastOffsetAt(buffer, at);
     const fits = lastOffset < bound && batchPosition + batchSizeAt(buffer, at) <= limit;
     overlaps ||= batchPosition > position && baseOffsetAt(buffer, at) < nextOffset;
@@ -52,7 +52,7 @@ export async function locateBatches(
  * Scans batch headers starting at `position`, which must be a batch boundary. Returns the position of the first batch
  * for which `passes` returns false, or the end of the segment.
  */
-async function walk(
+export async function walkHeaders(
   segment: Segment,
   position: number,
   passes: (buffer: Buffer, at: number, position: number) => boolean,

@@ -297,20 +297,20 @@ export class Segment {
     return this.use((file) => file.read(buffer, 0, buffer.length, position));
   }
 
-  scan(position = 0, chunkBytes?: number): AsyncGenerator<LocatedBatch[]> {
-    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes, chunkBytes);
+  scan(position = 0): AsyncGenerator<LocatedBatch[]> {
+    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
   }
 
   /** Like `scan`, but throws CORRUPT_MESSAGE if a batch extends past the end, which would hide all later batches. */
-  async *scanToEnd(position: number, chunkBytes?: number): AsyncGenerator<LocatedBatch[]> {
+  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
     const size = this.#sizeInBytes;
     let end = position;
-    for await (const located of this.scan(position, chunkBytes)) {
+    for await (const located of this.scan(position)) {
       const last = located.at(-1)!;
       end = last.position + last.batch.sizeInBytes;
       yield located;
     }
-    if (end < Math.min(size, this.#sizeInBytes)) throw this.#beyondEnd(size);
+    if (end < size) throw this.#beyondEnd(size);
   }
 
   /**
