@@ -50,7 +50,7 @@ export class LogShortener {
     if (segment === undefined || offset >= log.logEndOffset || offset === segment.baseOffset) return;
     try {
       if ((await segment.endBefore(offset)) !== offset) {
-        await verifySearch(segment, offset, () => log.endOffsetOf(segment));
+        await verifySearch(segment, offset, () => log.endOffsetOf(segment), true);
       }
     } catch (cause) {
       if (!(cause instanceof KafkaError)) throw cause;

@@ -89,6 +89,15 @@ it.each([0, 1, 2, 3])(
   },
 );
 
+it('a truncation into a gap does not remove the batch before it if its last offset has risen', async () => {
+  const { log, fs, reopen } = await openLog();
+  await log.appendAsFollower(Buffer.concat([0, 20, 25].map((baseOffset) => batch(values('v', 5), { baseOffset }))));
+  await log.close();
+  const path = `${DIRECTORY}/${'0'.repeat(20)}.log`;
+  await fs.writeFile(path, (await fs.readFile(path)).fill(5, 26, 27));
+  await expect((await reopen({ wasCleanlyClosed: true })).truncateTo(5)).rejects.toThrow('invalid checksum');
+});
+
 describe('a read that starts after a large batch', () => {
   /** Returns the bytes that ten reads at `from` take from the file. The log has the offsets 0, 2 to 4, and 5. */
   async function bytesRead(from: number): Promise<number> {

@@ -310,7 +310,7 @@ export class Segment {
       end = last.position + last.batch.sizeInBytes;
       yield located;
     }
-    if (end < size) throw this.#beyondEnd(size);
+    if (end < Math.min(size, this.#sizeInBytes)) throw this.#beyondEnd(size);
   }
 
   /**

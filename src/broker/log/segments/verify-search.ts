@@ -1,6 +1,6 @@
 /**
  * Verifies the batch headers on which a search by offset has relied (ADR 0087). Any fetch can cause this, and no budget
- * counts it, so it reads only headers, except for the batch before a gap, which it reads once and in pieces.
+ * counts it, so it reads only headers, except next to a gap or an overlap, where it reads a batch once and in pieces.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { extendChecksum } from '../../../../protocol/records/crc32c.ts';
@@ -30,9 +30,15 @@ const checks = new WeakMap<Segment, Map<string, Promise<void>>>();
  * Call this when a search for `offset` has not found a batch that starts there. That is normal inside a batch and after
  * compaction, but it is also how a corrupt header looks, and no client would see the batches that are skipped or cut.
  * @param endOffset returns an offset that is above all batches of the segment
+ * @param isCut whether the batch that was found will be removed, rather than sent to a client that verifies it
  * @throws CORRUPT_MESSAGE if the batch that the search found overlaps another, or the one before a gap is corrupt
  */
-export async function verifySearch(segment: Segment, offset: number, endOffset: () => number): Promise<void> {
+export async function verifySearch(
+  segment: Segment,
+  offset: number,
+  endOffset: () => number,
+  isCut = false,
+): Promise<void> {
   const { skipped, found, next } = await headersAround(segment, offset);
   if (skipped !== undefined && (found === undefined || found.baseOffset > offset)) {
     checkOffsets(segment, skipped);
@@ -41,9 +47,11 @@ export async function verifySearch(segment: Segment, offset: number, endOffset: 
   if (found === undefined) return;
   checkOffsets(segment, found);
   if (found.lastOffset >= endOffset()) throw corrupt(segment, found, 'offsets beyond the end of the segment');
-  if (next !== undefined && next.baseOffset <= found.lastOffset) {
+  const overlaps = next !== undefined && next.baseOffset <= found.lastOffset;
+  if (overlaps && found.baseOffset > found.expectedOffset)
     throw corrupt(segment, found, 'offsets that overlap the next batch');
-  }
+  // Otherwise, an overlap is the next batch's fault if this one has a valid checksum.
+  if (overlaps || (isCut && found.baseOffset < offset)) await checkOnce(segment, found);
 }
 
 async function headersAround(segment: Segment, offset: number) {
