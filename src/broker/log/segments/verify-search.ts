@@ -60,8 +60,11 @@ async function headersAround(segment: Segment, offset: number) {
     const previous = headers.found ?? headers.skipped;
     const isLegacy = buffer[at + MAGIC]! < 2;
     const header = {
-      ...{ position, isLegacy, sizeInBytes: batchSizeAt(buffer, at) },
-      ...{ baseOffset: baseOffsetAt(buffer, at), lastOffset: lastOffsetAt(buffer, at) },
+      position,
+      isLegacy,
+      sizeInBytes: batchSizeAt(buffer, at),
+      baseOffset: baseOffsetAt(buffer, at),
+      lastOffset: lastOffsetAt(buffer, at),
       expectedOffset: previous === undefined ? segment.baseOffset : previous.lastOffset + 1,
       checksum: buffer.readUInt32BE(at + (isLegacy ? LEGACY_CRC : CRC)),
     };
