@@ -352,7 +352,7 @@ export class LogState {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
   }
 
-  /** An offset that is above all batches of the segment, including those that are being written. */
+  /** The exclusive upper bound of the segment's offsets, including those of in-flight appends. */
   endOffsetOf(segment: Segment): number {
     return this.segments.higher(segment.baseOffset)?.[0] ?? this.nextOffset;
   }

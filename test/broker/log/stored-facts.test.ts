@@ -327,6 +327,7 @@ it('startup removes an uploaded segment that a crash has brought back without it
   const { fs, logs, log, open } = await threeSegments();
   const bytes = await fs.readFile(segment(2));
   log.updateConfig({ ...log.config, tiering });
+  // The log runs without remote storage, so this stands in for it with only the method that is called.
   log.tiered.remote = { copiedUntil: () => 4 } as unknown as RemotePart;
   await logs.cleanup();
   fs.kill();

@@ -5,6 +5,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { extendChecksum } from '../../../../protocol/records/crc32c.ts';
 import { ATTRIBUTES, CRC, LEGACY_CRC, MAGIC } from '../../../../protocol/records/layout.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { baseOffsetAt, batchSizeAt, lastOffsetAt } from './batch-walk.ts';
 import { walkHeaders } from './locate-batches.ts';
 import type { Segment } from './segment.ts';
@@ -23,7 +24,10 @@ interface Header {
   readonly checksum: number;
 }
 
-/** The checks of large batches that have passed or are in progress, by header. */
+/**
+ * The checks of large batches that have passed or are in progress, by header. There is one entry of about 200 bytes per
+ * checked batch above 64 KiB, and the entries are released with their segment.
+ */
 const checks = new WeakMap<Segment, Map<string, Promise<void>>>();
 
 /**
@@ -82,11 +86,9 @@ function checkOffsets(segment: Segment, header: Header): void {
 
 function checkOnce(segment: Segment, header: Header): Promise<void> {
   if (header.sizeInBytes <= PIECE_BYTES) return checkChecksum(segment, header);
-  const own = checks.get(segment) ?? new Map<string, Promise<void>>();
-  checks.set(segment, own);
+  const own = getOrInsert(checks, segment, () => new Map());
   const key = JSON.stringify(header);
-  const check = own.get(key) ?? checkChecksum(segment, header);
-  own.set(key, check);
+  const check = getOrInsert(own, key, () => checkChecksum(segment, header));
   return check.catch((error: unknown) => {
     own.delete(key);
     throw error;
