@@ -125,6 +125,11 @@ export class BrokerCluster extends World {
     return this.nodes.length === running && this.nodes.every((node) => unfenced(imageOf(node)) === liveBrokers.join());
   }
 
+  /** Returns true if a serving node has a topic of this name with another ID. */
+  knowsOtherTopic(name: string, topicId: string): boolean {
+    return this.nodes.some((node) => (imageOf(node).topicsByName.get(name)?.id ?? topicId) !== topicId);
+  }
+
   /** The active controller, according to the most up-to-date node. */
   get controller(): Node | undefined {
     const [newest] = this.nodes.map(imageOf).sort((a, b) => b.offset - a.offset);

@@ -136,9 +136,12 @@ function hasMembers(state: string): boolean {
 export async function writeGroupOffsets(cluster: Cluster, offsets: readonly GroupOffset[]): Promise<SkippedGroup[]> {
   const skipped: SkippedGroup[] = [];
   const groups = groupByTopic(offsets.map((each) => [each.group, each] as const));
+  // A copy's topics may have just replaced others of the same names.
+  const topicIds = await topicIdsOf(cluster, offsets);
   await inParallel(groups, PARALLEL_GROUPS, async ([group, ofGroup]) => {
     try {
-      await (ofGroup[0]!.isShareGroup ? alterShareOffsets : commitInParts)(cluster, group, ofGroup);
+      if (ofGroup[0]!.isShareGroup) await alterShareOffsets(cluster, group, ofGroup);
+      else await commitInParts(cluster, group, ofGroup, topicIds);
     } catch (failure) {
       const error = failure instanceof KafkaError ? failure.error : '';
       if (REFUSED.has(error)) skipped.push({ group, reason: `they are refused with ${error}`, isRefused: true });
@@ -149,12 +152,24 @@ export async function writeGroupOffsets(cluster: Cluster, offsets: readonly Grou
   return skipped;
 }
 
-async function commitInParts(cluster: Cluster, group: string, offsets: readonly GroupOffset[]): Promise<void> {
+async function topicIdsOf(cluster: Cluster, offsets: readonly GroupOffset[]): Promise<Map<string, string>> {
+  const names = new Set(offsets.filter(({ isShareGroup }) => !isShareGroup).map(({ topic }) => topic));
+  if (names.size === 0) return new Map();
+  const { topics } = await cluster.retrying(() => cluster.metadata([...names]));
+  return new Map(topics.map(({ name, topicId }) => [name ?? '', topicId]));
+}
+
+async function commitInParts(
+  cluster: Cluster,
+  group: string,
+  offsets: readonly GroupOffset[],
+  topicIds: ReadonlyMap<string, string>,
+): Promise<void> {
   let [start, bytes] = [0, 0];
   for (const [at, { topic, metadata }] of offsets.entries()) {
     bytes += OFFSET_OVERHEAD_BYTES + Buffer.byteLength(group + topic + metadata);
     if (bytes < COMMIT_BYTES && at < offsets.length - 1) continue;
-    await commitOffsets(cluster, group, offsets.slice(start, at + 1));
+    await commitOffsets(cluster, group, offsets.slice(start, at + 1), { topicIds });
     [start, bytes] = [at + 1, 0];
   }
 }

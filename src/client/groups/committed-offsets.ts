@@ -3,6 +3,7 @@ import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
 import { OFFSET_FETCH, type offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -11,6 +12,7 @@ import { throwIfFailed } from '../errors.ts';
 const OFFSET_FETCH_VERSION = 7;
 /** The last OffsetCommit and OffsetFetch version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
+const VERSION_WITH_TOPIC_IDS = 10;
 
 export interface CommittedOffset extends TopicPartition {
   readonly offset: number;
@@ -111,6 +113,11 @@ export interface CommitOptions {
   readonly ignoresDeleted?: boolean;
   /** How long to retry. Default: `default.api.timeout.ms`. */
   readonly retryTimeoutMs?: number;
+  /**
+   * The IDs of the topics, by name. Without them, a coordinator that has not yet seen a topic's re-creation takes the
+   * commit for one of the old topic, and later deletes it. Ignored by brokers that lack OffsetCommit version 10.
+   */
+  readonly topicIds?: ReadonlyMap<string, string>;
 }
 
 /** Commits the given offsets, skipping partitions whose offset is not known yet. Rejects with the first error. */
@@ -118,10 +125,15 @@ export async function commitOffsets(
   cluster: Cluster,
   groupId: string,
   offsets: readonly OffsetToCommit[],
-  { committer, ignoresDeleted = false, retryTimeoutMs }: CommitOptions = {},
+  { committer, ignoresDeleted = false, retryTimeoutMs, topicIds }: CommitOptions = {},
 ): Promise<void> {
-  const topics = topicsToCommit(offsets.filter(({ offset }) => offset >= 0));
+  const topics = topicsToCommit(offsets.filter(({ offset }) => offset >= 0)).map(({ name, partitions }) => ({
+    name,
+    topicId: topicIds?.get(name) ?? ZERO_UUID,
+    partitions,
+  }));
   if (topics.length === 0) return;
+  const lacksId = topics.some(({ topicId }) => topicId === ZERO_UUID);
   await cluster.toCoordinator(
     groupId,
     OFFSET_COMMIT,
@@ -132,6 +144,6 @@ export async function commitOffsets(
         throwIfFailed(each, `OffsetCommit for group ${groupId}`);
       }
     },
-    { maxVersion: LAST_VERSION_WITH_NAMES, retryTimeoutMs },
+    { maxVersion: lacksId ? LAST_VERSION_WITH_NAMES : VERSION_WITH_TOPIC_IDS, retryTimeoutMs },
   );
 }

@@ -20,6 +20,7 @@ import { createTopic } from '../../../src/client/topics.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../src/common/config/mirror-keys.ts';
 import * as api from '../../support/apis.ts';
+import { BrokerCluster } from '../broker-cluster.ts';
 import type { World } from '../world.ts';
 import { existingPartitions, type Ledger, type PartitionLedger, type SentBatch, type SentRecord } from './ledger.ts';
 
@@ -165,8 +166,19 @@ export class Workload {
     const offset = ++this.#ledger.counter;
     place.commits.push(offset);
     place.everCommitted.push(offset);
-    await commitOffsets(this.#client(), GROUP, [{ topic: place.topic, partition: place.partition, offset }]);
-    place.commits = [offset];
+    const { topic, partition } = place;
+    const { topicId } = this.#ledger.topics.get(topic)!;
+    const isById = offset % 2 === 0 && topicId !== undefined;
+    // As docs/guarantees.md says, a commit by name can go to the topic's predecessor while a broker still knows that.
+    const mayBeLost =
+      !isById &&
+      topicId !== undefined &&
+      this.#world instanceof BrokerCluster &&
+      this.#world.knowsOtherTopic(topic, topicId);
+    if (mayBeLost) place.commits.push(-1);
+    const topicIds = new Map(isById ? [[topic, topicId]] : []);
+    await commitOffsets(this.#client(), GROUP, [{ topic, partition, offset }], { topicIds });
+    place.commits = mayBeLost ? [offset, -1] : [offset];
   }
 
   /** Adds a record to an imaginary source that has gaps, and copies whatever the mirror partition lacks. */
