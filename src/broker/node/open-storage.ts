@@ -155,6 +155,10 @@ function openLogs(
     configFor: (topic) => view.logConfig(topic),
     isCordoned: (logDir) => view.isCordoned(logDir) || diskSpaces.get(logDir)?.isFull === true,
     cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
+    isUnderReplicated: ({ topic, partition }) => {
+      const registration = metadata.image().topicsByName.get(topic)?.partitions.get(partition);
+      return registration === undefined || registration.isr.length < registration.replicas.length;
+    },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxMirroredAborts: config.samsaMirrorMaxAbortedTransactions,
     maxOpenFiles: config.samsaLogMaxOpenFiles,

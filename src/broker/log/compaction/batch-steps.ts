@@ -71,6 +71,8 @@ export interface FilterOptions {
   readonly nowMs: number;
   /** `delete.retention.ms` */
   readonly deleteRetentionMs: number;
+  /** Whether to keep tombstones and markers past their delete horizon, because a replica may not have them yet. */
+  readonly isUnderReplicated: boolean;
   /** Whether to keep tombstones in the legacy message formats (magic 0 and 1), which have no delete horizon. */
   readonly keepsLegacyTombstones: boolean;
   /** `max.decompressed.message.bytes` */
@@ -88,11 +90,10 @@ export interface FilterOptions {
  * once it has passed.
  */
 export function* filterBatch(batch: BatchView, options: FilterOptions): Generator<undefined, Buffer | undefined> {
-  const { transactions, lastRecords, highWatermark, nowMs } = options;
+  const { transactions, lastRecords, highWatermark } = options;
   const { isControl, deleteHorizonMs } = batch;
   const isObsolete = transactions.pass(batch);
-  const hasPassed = deleteHorizonMs !== null && deleteHorizonMs <= nowMs;
-  const dropsRecords = isObsolete && (!isControl || hasPassed);
+  const dropsRecords = isObsolete && (!isControl || hasExpired(batch, options));
   const staysEmpty =
     batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
   if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
@@ -144,13 +145,15 @@ function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
 }
 
 function shouldRetainRecord({ key, value, offset }: Record, batch: BatchView, options: FilterOptions): boolean {
-  const { map, nowMs, keepsLegacyTombstones } = options;
+  const { map, keepsLegacyTombstones } = options;
   if (offset > map.latestOffset) return true;
   if (key === null || offset < map.get(key)) return false;
   if (value !== null) return true;
-  if (batch.magic < 2) return keepsLegacyTombstones;
-  const { deleteHorizonMs } = batch;
-  return deleteHorizonMs === null || nowMs < deleteHorizonMs;
+  return batch.magic < 2 ? keepsLegacyTombstones : !hasExpired(batch, options);
+}
+
+function hasExpired({ deleteHorizonMs }: BatchView, { nowMs, isUnderReplicated }: FilterOptions): boolean {
+  return deleteHorizonMs !== null && deleteHorizonMs <= nowMs && !isUnderReplicated;
 }
 
 /**

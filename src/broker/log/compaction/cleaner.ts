@@ -37,6 +37,8 @@ export interface CleanerOptions {
   readonly throttle: (bytes: number) => Promise<void>;
   /** Throws if the broker is shutting down. */
   readonly checkStopped: () => void;
+  /** Whether a replica of the partition is out of sync. Tombstones and transaction markers then do not expire. */
+  readonly isUnderReplicated?: () => boolean;
 }
 
 /** The part of a log to compact. */
@@ -202,10 +204,13 @@ class Cleaning {
           const aborted = await this.#log.aborted(segment.baseOffset, this.#log.endOf(segment));
           modifiedMs = await segment.lastModifiedMs();
           this.#check();
+          const highWatermark = await this.#log.flushedHighWatermark();
+          const isUnderReplicated = this.#options.isUnderReplicated?.() === true;
           const options: SegmentOptions = {
-            highWatermark: await this.#log.flushedHighWatermark(),
+            highWatermark,
+            isUnderReplicated,
             deleteRetentionMs: this.#log.config.deleteRetentionMs,
-            keepsLegacyTombstones: modifiedMs > legacyHorizonMs,
+            keepsLegacyTombstones: isUnderReplicated || modifiedMs > legacyHorizonMs,
           };
           await this.#command({ type: 'segment', aborted, ...options });
           await this.#send(segment, 0);

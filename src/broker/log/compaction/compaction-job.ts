@@ -46,7 +46,10 @@ export type CompactionCommand =
   | ({ readonly type: 'segment'; readonly aborted: readonly AbortedTransaction[] } & SegmentOptions)
   | { readonly type: 'end-of-group' };
 
-export type SegmentOptions = Pick<FilterOptions, 'highWatermark' | 'deleteRetentionMs' | 'keepsLegacyTombstones'>;
+export type SegmentOptions = Pick<
+  FilterOptions,
+  'highWatermark' | 'deleteRetentionMs' | 'isUnderReplicated' | 'keepsLegacyTombstones'
+>;
 
 export type CompactionResponse =
   /** Reports that the offset map is full, so the sender must stop sending segment bytes for key collection. */
@@ -139,7 +142,7 @@ class CompactionSteps {
         this.#lastRecords = command.lastRecords;
         return;
       case 'segment': {
-        const { aborted, highWatermark, deleteRetentionMs, keepsLegacyTombstones } = command;
+        const { aborted, highWatermark, deleteRetentionMs, isUnderReplicated, keepsLegacyTombstones } = command;
         this.#transactions.expect(aborted);
         this.#filtering = {
           map: this.#map,
@@ -148,6 +151,7 @@ class CompactionSteps {
           nowMs: this.#nowMs,
           highWatermark,
           deleteRetentionMs,
+          isUnderReplicated,
           keepsLegacyTombstones,
           maxRecordBytes: this.#indexing.maxRecordBytes,
         };

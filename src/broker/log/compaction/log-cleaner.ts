@@ -61,6 +61,7 @@ export interface LogCleanerOptions {
   readonly config: () => CleanerConfig;
   readonly executor: Executor;
   readonly logs: () => Iterable<Cleanable>;
+  readonly isUnderReplicated?: ((tp: Log['topicPartition']) => boolean) | undefined;
 }
 
 /** The maximum number of retries for a compaction whose worker thread died. */
@@ -186,6 +187,7 @@ export class LogCleaner {
           const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
           if (waitMs > 0) await this.#sleep(waitMs);
         },
+        isUnderReplicated: () => this.#options.isUnderReplicated?.(log.topicPartition) === true,
         checkStopped: () => {
           if (log.diskSpace?.isFull) throw new Stopped('the disk is nearly full');
           if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');

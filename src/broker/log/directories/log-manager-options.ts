@@ -63,6 +63,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly maxOpenFiles?: number;
   /** Returns the `log.cleaner.*` settings, which default to Kafka's values. Pass `null` to disable compaction. */
   readonly cleaner?: (() => CleanerConfig) | null;
+  /** Whether a replica of the partition is out of sync, so that compaction must keep tombstones for it (ADR 0004). */
+  readonly isUnderReplicated?: (tp: TopicPartition) => boolean;
   /** Called when a single log fails for a reason other than its disk. */
   readonly onLogFailure?: () => void;
   /** Called when a log directory's disk fails. Its logs then reject all operations. */

@@ -128,6 +128,7 @@ export class LogManager {
         logger,
         config: cleaner,
         logs: () => this.#cleanable(),
+        isUnderReplicated: options.isUnderReplicated,
       });
     }
   }

@@ -1,0 +1,79 @@
+/** Checks what a broker that is behind the others must not miss, or get wrong. */
+import { expect, it } from 'vitest';
+import { writeGroupOffsets } from '../../src/admin/copy/group-offsets.ts';
+import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
+import { createTopic } from '../../src/client/topics.ts';
+import { TransactionalProducer } from '../../src/client/transactions/transactional-producer.ts';
+import { dump } from '../broker/log/compaction/fixture.ts';
+import * as api from '../support/apis.ts';
+import { imageOf } from './broker-cluster.ts';
+import { ObservedCluster } from './observed-cluster.ts';
+
+it('tombstones and transaction markers outlast delete.retention.ms until every replica has them', async () => {
+  const world = await ObservedCluster.start([1, 2], {
+    'log.cleaner.enable': 'true',
+    'log.cleaner.backoff.ms': '100',
+    'log.cleanup.policy': 'compact',
+    'log.cleaner.delete.retention.ms': '100',
+    'log.cleaner.min.cleanable.ratio': '0',
+    'log.roll.ms': '100',
+    'min.insync.replicas': '1',
+    'transaction.state.log.replication.factor': '2',
+    'transaction.state.log.min.isr': '1',
+    'transaction.state.log.num.partitions': '1',
+  });
+  const producer = new TransactionalProducer('writer');
+  const write = async (key: string, value: string | null) => {
+    await world.finish(producer.run(world.client, (transaction) => transaction.send('orders', [{ key, value }])));
+    await world.run(500);
+  };
+  const overwriteOften = async () => {
+    for (let round = 0; round < 6; round++) await write('other', String(round));
+  };
+  const stored = async (id: number) => (await world.finish(dump(world.log(id)))).join();
+  await write('deleted', 'old');
+  const machine = world.machines[1]!;
+  machine.kill();
+  await world.untilIsr(1);
+  await write('deleted', null);
+  await overwriteOften();
+  // Offsets 4 and 5 are the first value of `other` and its marker.
+  expect(await stored(1)).not.toMatch(/deleted=old|\[4:other/);
+  expect(await stored(1)).toMatch(/deleted=null.*\[5:marker/);
+
+  world.start(machine);
+  await world.untilIsr(2);
+  await overwriteOften();
+  for (const id of [1, 2]) expect(await stored(id)).not.toMatch(/deleted|\[5:marker/);
+});
+
+it("copied offsets are not lost at a coordinator that has yet to see their topic's re-creation", async () => {
+  const world = await ObservedCluster.start([1, 2], {
+    'offsets.topic.num.partitions': '2',
+    'offsets.topic.replication.factor': '1',
+  });
+  const { client } = world;
+  const offsetOf = async (group: string) =>
+    (await world.finish(committedOffsets(client, group, null))).get('orders-0')?.offset;
+  // One group for each partition of the offsets topic, and so for each broker.
+  const groups = ['a', 'b'];
+  for (const group of groups) await offsetOf(group);
+  const coordinators = imageOf(world.node(1)).topicsByName.get('__consumer_offsets')!.partitions.values();
+  expect(Array.from(coordinators, ({ leader }) => leader).sort()).toEqual([1, 2]);
+
+  world.network.cut('node1', 'node2');
+  const link = await world.finish(client.at({ host: 'node1', port: 9092 }));
+  await world.finish(link.send(api.deleteTopics, { topics: [{ name: 'orders' }], timeoutMs: 1000 }));
+  const { topicId } = await world.finish(createTopic(client, { name: 'orders', replicationFactor: 1 }));
+  expect(world.knowsOtherTopic('orders', topicId)).toBe(true);
+  world.time.after(1000, () => world.network.heal());
+  const position = { topic: 'orders', partition: 0, offset: 7, metadata: '', isShareGroup: false };
+  await world.finish(
+    writeGroupOffsets(
+      client,
+      groups.map((group) => ({ ...position, group })),
+    ),
+  );
+  await world.run(5000);
+  for (const group of groups) expect(await offsetOf(group)).toBe(7);
+});
