@@ -3,6 +3,7 @@ import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
 import { commitOffsets, committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
@@ -155,8 +156,11 @@ export async function writeGroupOffsets(cluster: Cluster, offsets: readonly Grou
 async function topicIdsOf(cluster: Cluster, offsets: readonly GroupOffset[]): Promise<Map<string, string>> {
   const names = new Set(offsets.filter(({ isShareGroup }) => !isShareGroup).map(({ topic }) => topic));
   if (names.size === 0) return new Map();
-  const { topics } = await cluster.retrying(() => cluster.metadata([...names]));
-  return new Map(topics.map(({ name, topicId }) => [name ?? '', topicId]));
+  return cluster.retrying(async () => {
+    const { topics } = await cluster.metadata([...names]);
+    for (const topic of topics) throwIfFailed(topic, `Metadata for topic ${topic.name}`);
+    return new Map(topics.map(({ name, topicId }) => [name ?? '', topicId]));
+  });
 }
 
 async function commitInParts(
