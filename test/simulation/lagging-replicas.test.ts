@@ -14,7 +14,7 @@ it('tombstones and transaction markers outlast delete.retention.ms until every r
     'log.cleaner.enable': 'true',
     'log.cleaner.backoff.ms': '100',
     'log.cleanup.policy': 'compact',
-    'log.cleaner.delete.retention.ms': '100',
+    'log.cleaner.delete.retention.ms': '1000',
     'log.cleaner.min.cleanable.ratio': '0',
     'log.roll.ms': '100',
     'min.insync.replicas': '1',
@@ -28,7 +28,7 @@ it('tombstones and transaction markers outlast delete.retention.ms until every r
     await world.run(500);
   };
   const overwriteOften = async () => {
-    for (let round = 0; round < 6; round++) await write('other', String(round));
+    for (let round = 0; round < 8; round++) await write('other', String(round));
   };
   const stored = async (id: number) => (await world.finish(dump(world.log(id)))).join();
   await write('deleted', 'old');
@@ -43,6 +43,9 @@ it('tombstones and transaction markers outlast delete.retention.ms until every r
 
   world.start(machine);
   await world.untilIsr(2);
+  // The returned replica's copy may not be on its disk yet.
+  await write('other', 'soon');
+  expect(await stored(1)).toMatch(/deleted=null.*\[5:marker/);
   await overwriteOften();
   for (const id of [1, 2]) expect(await stored(id)).not.toMatch(/deleted|\[5:marker/);
 });

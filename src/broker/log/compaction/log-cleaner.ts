@@ -66,6 +66,8 @@ export interface LogCleanerOptions {
 
 /** The maximum number of retries for a compaction whose worker thread died. */
 const RETRIES = 2;
+/** How long a replica that has rejoined the ISR may need to get its copy from the page cache to its disk. */
+const WRITEBACK_MS = 600_000;
 
 class Stopped extends CompactionAborted {}
 
@@ -97,6 +99,8 @@ export class LogCleaner {
   };
   /** For each log, the number of consecutive compactions that failed because a worker thread died. */
   readonly #failures = new WeakMap<Log, number>();
+  /** For each log that was under-replicated, when its ISR was first seen complete again, or infinity until then. */
+  readonly #recoveredMs = new WeakMap<Log, number>();
   readonly #stop = new AbortController();
 
   constructor(options: LogCleanerOptions) {
@@ -141,6 +145,8 @@ export class LogCleaner {
     for (const cleanable of [...this.#eligible('compaction')]) {
       const { log, checkpoint } = cleanable;
       if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
+      // Notice changes of the ISR between compactions.
+      this.#isUnderReplicated(log);
       await this.#guarded(log, 'compaction', async () => {
         const { topicPartition, config } = log;
         const range = await dirtyRange(log.compactable, checkpoint.cleanerOffset(topicPartition), this.#now());
@@ -153,6 +159,16 @@ export class LogCleaner {
     if (filthiest === undefined || this.#busy.has(filthiest.cleanable.log)) return undefined;
     this.#busy.add(filthiest.cleanable.log);
     return filthiest;
+  }
+
+  /** Whether a replica is out of sync, or was so recently that a power failure could undo its catching up. */
+  #isUnderReplicated(log: Log): boolean {
+    const nowMs = this.#options.clock.monotonic();
+    const recoveredMs = this.#options.isUnderReplicated?.(log.topicPartition)
+      ? Number.POSITIVE_INFINITY
+      : Math.min(this.#recoveredMs.get(log) ?? Number.NEGATIVE_INFINITY, nowMs);
+    this.#recoveredMs.set(log, recoveredMs);
+    return nowMs < recoveredMs + Math.min(log.config.deleteRetentionMs, WRITEBACK_MS);
   }
 
   async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
@@ -187,7 +203,7 @@ export class LogCleaner {
           const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
           if (waitMs > 0) await this.#sleep(waitMs);
         },
-        isUnderReplicated: () => this.#options.isUnderReplicated?.(log.topicPartition) === true,
+        isUnderReplicated: () => this.#isUnderReplicated(log),
         checkStopped: () => {
           if (log.diskSpace?.isFull) throw new Stopped('the disk is nearly full');
           if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
