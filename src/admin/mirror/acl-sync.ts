@@ -22,6 +22,11 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 const MAX_COPIES = 100_000;
 /** Counted as JSON, like the keys of the ACLs. */
 const MAX_COPIED_CHARS = 16_000_000;
+/**
+ * Revoked DENY rules stay until their replacements exist, so they would pile up if every sync failed in between. With
+ * them, the copies may reach this multiple of both limits, which allows for replacing all of them at once.
+ */
+const OVERLAP_FACTOR = 2;
 /** The limit for comparing the wildcard and prefixed ACLs with the resource names. */
 const MAX_COMPARISONS = 10_000_000;
 /** After about this many comparisons, the sync yields to the event loop. */
@@ -105,9 +110,9 @@ export class AclSync {
         await nextTurn(this.#source.ports.clock);
       }
       const narrowed = this.#scope === 'all' ? [acl] : narrow(acl, names);
-      const ruleChars = narrowed.length === 0 ? 0 : JSON.stringify(acl.principal + acl.host).length;
+      const sharedChars = narrowed.length === 0 ? 0 : ruleChars(acl);
       for (const copy of narrowed) {
-        chars += JSON.stringify(copy.resourceName).length + ruleChars;
+        chars += nameChars(copy) + sharedChars;
         if (chars > MAX_COPIED_CHARS) break;
         if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
         else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
@@ -124,22 +129,35 @@ export class AclSync {
     const kept = new Set(keys);
     // A DENY stays for as long as what may be its replacement is not copied.
     const isReplaced = (acl: Acl) => acl.permissionType === AclPermission.DENY && withheldDenies.has(acl.resourceName);
-    const revoked = previous.filter(({ acl, key }) => !kept.has(key) && !isReplaced(acl));
-    const revoke = (permission: number): Promise<void> =>
-      this.#delete(revoked.map(({ acl }) => acl).filter(({ permissionType }) => permissionType === permission));
+    const revoked = previous.filter(({ key }) => !kept.has(key));
+    const revoke = async (permission: number): Promise<void> => {
+      const due = revoked.filter(({ acl }) => acl.permissionType === permission && !isReplaced(acl));
+      await this.#delete(due.map(({ acl }) => acl));
+      await this.#ledger.remove(due.map(({ key }) => key));
+    };
     // In this order, a failure never leaves more access than the source grants.
     await revoke(AclPermission.ALLOW);
+    const missing = copies.filter((_, at) => !existing.has(keys[at]!));
+    const denies = revoked.map(({ acl }) => acl).filter(({ permissionType }) => permissionType === AclPermission.DENY);
+    if (missing.length > 0) await this.#checkOverlap(denies, copies.length, chars);
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
-    await addAcls(
-      this.#destination,
-      copies.filter((_, at) => !existing.has(keys[at]!)),
-    );
+    await addAcls(this.#destination, missing);
     await revoke(AclPermission.DENY);
-    await this.#ledger.remove(revoked.map(({ key }) => key));
     const claimed =
       this.#scope === 'all' ? [] : previous.filter(({ acl, key }) => kept.has(key) && isLocal(acl.resourceName));
     return { applied: kept.size, claimed: claimed.map(({ acl }) => acl.resourceName) };
+  }
+
+  /** Rejects if the copies do not fit next to the DENY rules that are still to be revoked. */
+  async #checkOverlap(denies: readonly Acl[], copies: number, copiedChars: number): Promise<void> {
+    const sizes = await mapInSlices(this.#source, denies, (acl) => nameChars(acl) + ruleChars(acl));
+    const chars = sizes.reduce((sum, size) => sum + size, copiedChars);
+    if (copies + denies.length <= OVERLAP_FACTOR * MAX_COPIES && chars <= OVERLAP_FACTOR * MAX_COPIED_CHARS) return;
+    throw new KafkaError(
+      'POLICY_VIOLATION',
+      `earlier syncs have left ${denies.length} DENY rules that the source has revoked, so its new ACLs do not fit; delete those rules in this cluster`,
+    );
   }
 
   /** Halves a request that is too large, or that the controller refuses for needing too many comparisons. */
@@ -156,4 +174,12 @@ export class AclSync {
     await this.#delete(acls.slice(0, half));
     await this.#delete(acls.slice(half));
   }
+}
+
+function nameChars({ resourceName }: Acl): number {
+  return JSON.stringify(resourceName).length;
+}
+
+function ruleChars({ principal, host }: Acl): number {
+  return JSON.stringify(principal + host).length;
 }

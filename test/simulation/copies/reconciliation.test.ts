@@ -385,6 +385,46 @@ it('copied ACLs count with the length of their keys, where a control character t
   await expect(sync(Array.from({ length: 700 }, (_, at) => `t${at}`))).rejects.toThrow('too many ACLs');
 });
 
+/** Syncs ACLs that a real source would refuse to store. */
+async function startHostileAclSync() {
+  const { world, old, fresh, ledger, sync } = await startAclSync();
+  const { readAcls: read } = aclCopies;
+  const spy = vi.spyOn(aclCopies, 'readAcls');
+  onTestFinished(() => spy.mockRestore());
+  const syncTo = (acls: Acl[]) => {
+    spy.mockImplementation(async (cluster, options) => (cluster === old.cluster ? acls : read(cluster, options)));
+    return sync();
+  };
+  const invalid = { ...mayRead(''), principal: 'no colon' };
+  return { ledger, syncTo, invalid, copies: async () => (await world.finish(read(fresh.cluster)))! };
+}
+
+it('DENY rules do not pile up while every sync fails before it revokes them', { tags: 'long' }, async () => {
+  const { syncTo, invalid, copies } = await startHostileAclSync();
+  // Each set has 15.6 million of the 16 million characters that a sync may copy.
+  const denies = (set: string) =>
+    Array.from({ length: 650 }, (_, at) => ({
+      ...mayRead(`${set}${at}${'\x01'.repeat(4000)}`),
+      permissionType: AclPermission.DENY,
+    }));
+  await syncTo([mayRead('mallory')]);
+  await expect(syncTo([...denies('a'), mayRead('mallory'), invalid])).rejects.toThrow('no colon');
+  await expect(syncTo([...denies('b'), mayRead('mallory'), invalid])).rejects.toThrow('no colon');
+  await expect(syncTo([...denies('c'), invalid])).rejects.toThrow('1300 DENY rules');
+  // The grant is revoked all the same.
+  expect(await copies()).toHaveLength(1300);
+  await syncTo([mayRead('alice')]);
+  expect(await copies()).toEqual([mayRead('alice')]);
+});
+
+it('a revoked grant leaves the ledger even if the rest of the sync fails', async () => {
+  const { ledger, syncTo, invalid } = await startHostileAclSync();
+  await syncTo([mayRead('alice')]);
+  expect(ledger.has(aclKey(mayRead('alice')))).toBe(true);
+  await expect(syncTo([invalid])).rejects.toThrow('no colon');
+  expect(ledger.has(aclKey(mayRead('alice')))).toBe(false);
+});
+
 it('a revocation is applied even if it needs too many comparisons for one request', { tags: 'long' }, async () => {
   const { world, fresh, ledger, sync } = await startAclSync();
   const copies = Array.from({ length: 4000 }, (_, at) => ({ ...mayRead('eve'), host: `10.0.${at >> 8}.${at & 255}` }));
