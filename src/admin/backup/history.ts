@@ -6,11 +6,12 @@ import { offsetCommitKey, offsetCommitValue } from '../../../protocol/schema/rec
 import { transactionLogKey, transactionLogValue } from '../../../protocol/schema/records/transaction-log.ts';
 import { type Decoded, inVersions, type Message } from '../../../protocol/schema/table.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import { totalBytes } from './archive.ts';
 import type { PartitionScan } from './partition-scan.ts';
-import { readBatches, type SourcePartition } from './restore-source.ts';
+import { readBatches, type SourcePartition, type SourceTopic } from './restore-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
 /** The IDs of the states PrepareCommit and PrepareAbort. */
@@ -78,16 +79,16 @@ export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group'
 /**
  * Returns the groups' committed offsets as of the restore's point in time. Offsets that were committed in a transaction
  * are included only if that transaction's records are restored.
- * @param deletedAfterMs for restored topics that were deleted, a time at which they still existed. They keep the offsets
- * from before the deletion.
+ * @param restored the restored topics. One that was deleted keeps the offsets from before the deletion.
  * @param recreated the restored topics whose name belongs to another topic in the earlier backup, as do its commits
  */
 export async function offsetHistory(
   scans: readonly PartitionScan[],
   options: TransferOptions,
-  deletedAfterMs: ReadonlyMap<string, number> = new Map(),
-  recreated: ReadonlySet<string> = new Set(),
+  restored: readonly SourceTopic[],
+  recreated: ReadonlySet<string>,
 ): Promise<OffsetHistory> {
+  const topics = new Map(restored.map((topic) => [topic.name, topic]));
   const uncertain = new Set<string>();
   const offsets = new Map<string, GroupOffset | null>();
   let isComplete = scans.length > 0;
@@ -108,9 +109,11 @@ export async function offsetHistory(
       if (position < earlierEnd && recreated.has(place.topic)) return;
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);
+      const { topicId, deletedAfterMs = Number.POSITIVE_INFINITY } = topics.get(place.topic) ?? {};
       // Compaction since the earlier backup may have removed the tombstone.
-      if ((found === null || hasNewGap) && timestamp >= (deletedAfterMs.get(place.topic) ?? Number.POSITIVE_INFINITY))
-        deleted.add(name);
+      if ((found === null || hasNewGap) && timestamp >= deletedAfterMs) deleted.add(name);
+      // The commit belongs to another topic of this name. Older Kafka releases do not store the ID.
+      if (found && found.topicId !== ZERO_UUID && topicId !== undefined && found.topicId !== topicId) return;
       if (found === undefined || deleted.has(name) || position < (positions.get(name) ?? 0)) return;
       positions.set(name, position);
       offsets.set(name, found && { ...place, offset: found.offset, metadata: found.metadata, isShareGroup: false });

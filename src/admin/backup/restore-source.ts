@@ -184,9 +184,8 @@ export async function backupSource(
 }
 
 export interface RestoredState extends Omit<ClusterState, 'offsets'> {
-  /** Two snapshots of the group offsets: one taken before the restore's point in time, and one taken after it. */
-  readonly earlierOffsets: ClusterState['offsets'];
-  /** Undefined if there is no backup after that time. */
+  /** The group offsets in the backups before and after the restore's point in time. Undefined without such a backup. */
+  readonly earlierOffsets?: ClusterState['offsets'] | undefined;
   readonly laterOffsets?: ClusterState['offsets'] | undefined;
 }
 
@@ -201,7 +200,7 @@ export function stateAt(
 ): RestoredState {
   if (earlier === undefined || later === undefined) {
     const { groupConfigs = [], acls = [], quotas = [], users = [] }: Partial<ClusterState> = earlier ?? later ?? {};
-    return { groupConfigs, acls, quotas, users, earlierOffsets: earlier?.offsets ?? [], laterOffsets: later?.offsets };
+    return { groupConfigs, acls, quotas, users, earlierOffsets: earlier?.offsets, laterOffsets: later?.offsets };
   }
   const missingIn = ({ topics }: Backup): Set<string> => {
     const topicIds = new Set(topics.map(({ topicId }) => topicId));

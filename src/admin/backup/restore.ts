@@ -481,14 +481,11 @@ async function planRestore(
 
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
   const ends = new Map(dataLogs.map((each) => [partitionName(each), endOf(each)]));
-  const deletions = targets.flatMap(({ source: { name, deletedAfterMs: ms } }) =>
-    ms === undefined ? [] : [[name, ms] as const],
-  );
   const restored = targets.map((target) => target.source);
   const earlierIds = new Map(source.earlier?.topics.map(({ name, topicId }) => [name, topicId]));
   const isRecreated = ({ name, topicId }: SourceTopic) => (earlierIds.get(name) ?? topicId) !== topicId;
   const recreated = new Set(restored.filter(isRecreated).map(({ name }) => name));
-  const history = await offsetHistory(groupLog.map(scanOf), options, new Map(deletions), recreated);
+  const history = await offsetHistory(groupLog.map(scanOf), options, restored, recreated);
   const state = stateAt(source, restored, warn);
   const isRestored = (each: GroupOffset) => ends.has(partitionName(each));
   const offsets = offsetsAtCut(state, restored, history, isRestored, warn).map((each) => ({
@@ -618,12 +615,13 @@ function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly Partitio
  * group coordinator's log, the backup before the restore point, and the backup after it.
  */
 function offsetsAtCut(
-  { earlierOffsets, laterOffsets }: RestoredState,
+  { earlierOffsets: snapshot, laterOffsets }: RestoredState,
   topics: readonly SourceTopic[],
   history: OffsetHistory,
   isRestored: (offset: GroupOffset) => boolean,
   warn: Warn,
 ): GroupOffset[] {
+  const [earlierOffsets, hasEarlier] = [snapshot ?? [], snapshot !== undefined];
   const isNeeded = (each: GroupOffset): boolean => isRestored(each) && (each.isShareGroup || !history.isComplete);
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);
@@ -639,8 +637,10 @@ function offsetsAtCut(
       stale.add(each.group);
   }
   if (stale.size > 0) {
+    // Only an earlier backup shows whether a commit without a topic ID was for a previous topic of the same name.
+    const risk = hasEarlier ? 'repeat' : 'repeat or skip';
     warn(
-      `the position of ${someOf(stale)} at that time is uncertain, because the backup lacks some commits. An earlier one is restored, which may repeat records`,
+      `the position of ${someOf(stale)} at that time is uncertain, because the backup lacks some commits. An earlier one is restored, which may ${risk} records`,
     );
   }
   const later = (laterOffsets ?? []).filter((each) => isNeeded(each) && !known.has(offsetKey(each)));

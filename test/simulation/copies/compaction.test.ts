@@ -5,6 +5,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { records } from '../../../protocol/records/batch.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
@@ -12,6 +13,7 @@ import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
+import * as offsetRecords from '../../../src/broker/coordinator/group/group-records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
@@ -383,21 +385,35 @@ it("a deleted topic does not get its successor's offset if compaction has remove
   expect(await offsetsIn(fresh)).toEqual([10]);
 });
 
-it("a recreated topic does not get its predecessor's offset if compaction has removed the deletion", async () => {
-  const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
-  await advance(0, 10);
-  await world.backUp(old);
-  await world.deleteTopic(old, 'orders');
-  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
-  await world.finish(new Producer(old.cluster).send('orders', Array(20).fill({ value: 'new' })));
-  await commit(3);
-  const atMs = world.time.now();
-  await supersede(() => commit(5));
-  await world.backUp(old);
-  const { warnings } = await world.restore(fresh, { atMs });
-  expect(await offsetsIn(fresh)).toEqual([5]);
-  expect(warnings).toContainEqual(expect.stringMatching(/position of billing .* skips the records in between/));
-});
+it.each([
+  { hasTopicId: true, hasEarlier: true, offset: 5, warning: 'skips the records in between' },
+  { hasTopicId: false, hasEarlier: true, offset: 5, warning: 'skips the records in between' },
+  { hasTopicId: true, hasEarlier: false, offset: 5, warning: 'skips the records in between' },
+  { hasTopicId: false, hasEarlier: false, offset: 10, warning: 'may repeat or skip records' },
+])(
+  "a recreated topic does not get its predecessor's offset unnoticed if compaction has removed the deletion (%j)",
+  async ({ hasTopicId, hasEarlier, offset, warning }) => {
+    const { world, old, fresh, advance, commit, supersede, offsetsIn } = await start();
+    // Older Kafka releases store commits without a topic ID.
+    const { newOffsetCommitValue: newValue } = offsetRecords;
+    const spy = vi.spyOn(offsetRecords, 'newOffsetCommitValue');
+    onTestFinished(() => spy.mockRestore());
+    if (!hasTopicId) spy.mockImplementation((fields) => newValue({ ...fields, topicId: ZERO_UUID }));
+    await advance(0, 10);
+    // An incremental backup keeps its predecessor's segments, and with them this commit.
+    await world.backUp(old);
+    await world.deleteTopic(old, 'orders');
+    await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+    await world.finish(new Producer(old.cluster).send('orders', Array(20).fill({ value: 'new' })));
+    await commit(3);
+    const atMs = world.time.now();
+    await supersede(() => commit(5));
+    const { id } = await world.backUp(old);
+    const { warnings } = await world.restore(fresh, { atMs, ...(!hasEarlier && { backupId: id! }) });
+    expect(await offsetsIn(fresh)).toEqual([offset]);
+    expect(warnings).toContainEqual(expect.stringMatching(`position of billing .* ${warning}`));
+  },
+);
 
 it('a restore to a time does not read a recreated topic that it does not select', async () => {
   const { world, old, fresh, send } = await start();
