@@ -107,7 +107,7 @@ test('a stored delivery count at the int16 maximum does not overflow', () => {
   const view = [...batches(buildBatch([{ timestamp: 0, key: null, value: null }]))][0]!;
   const found = [{ firstOffset: 0, lastOffset: 0, view, isDeliverable: true }];
   const demand = { memberId: 'm', maxRecords: 1, batchSize: 1, isStrict: false };
-  const settings = { maxRecordLocks: 100, deliveryCountLimit: 5 };
+  const settings = { maxRecordLocks: 100, deliveryCountLimit: 5, deadLetters: undefined };
   const { acquired } = acquire(new Window(0, [stored]), { fetchOffset: 0, found }, demand, settings, 1000);
   expect(acquired).toEqual([{ firstOffset: 0, lastOffset: 0, deliveryCount: 0x7fff }]);
 });

@@ -47,6 +47,8 @@ export interface Acquisition {
    * transactions.
    */
   readonly archived: readonly Run[];
+  /** The first offset of a corrupt batch that was due for redelivery. */
+  readonly corruptOffset: number | undefined;
 }
 
 /** A record batch read from the log. */
@@ -96,6 +98,9 @@ function mayPrecede({ lastOffset, view }: FoundBatch, offset: number): boolean {
 
 /**
  * Acquires records from `found` for a member, and locks them until `dueMs`.
+ *
+ * A client releases a corrupt batch like any failed record, so redeliveries are verified. Without a dead-letter topic,
+ * the acquisition ends before a corrupt one, because its records would be dropped before the batch can be repaired.
  * @param found one or more batches read from `fetchOffset`. That offset must not be beyond the end of the in-flight
  * window
  */
@@ -103,7 +108,7 @@ export function acquire(
   window: Window,
   { fetchOffset, found }: { readonly fetchOffset: number; readonly found: readonly FoundBatch[] },
   demand: Demand,
-  settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit'>,
+  settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit' | 'deadLetters'>,
   dueMs: number,
 ): Acquisition {
   const read = { firstOffset: fetchOffset, lastOffset: found.at(-1)!.lastOffset };
@@ -114,7 +119,11 @@ export function acquire(
     run.deliveryState === RecordState.AVAILABLE ? inState(run, RecordState.ARCHIVED) : run,
   );
   const { memberId } = demand;
-  const locked = window.change(choose(window, read, deliverable, demand, settings.deliveryCountLimit), (run) => ({
+  const chosen = choose(window, read, deliverable, demand, settings.deliveryCountLimit);
+  const repeated = chosen.filter(({ deliveryCount }) => deliveryCount > 0);
+  const corruptOffset = overlapping(repeated, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
+  const mustWait = corruptOffset !== undefined && settings.deadLetters === undefined;
+  const locked = window.change(mustWait ? before(corruptOffset, chosen) : chosen, (run) => ({
     ...run,
     deliveryState: RecordState.ACQUIRED,
     deliveryCount: Math.min(run.deliveryCount + 1, MAX_DELIVERIES),
@@ -126,7 +135,13 @@ export function acquire(
     lastOffset,
     deliveryCount,
   }));
-  return { acquired, records: bytesWith(acquired, deliverable), archived };
+  return { acquired, records: bytesWith(acquired, deliverable), archived, corruptOffset };
+}
+
+function before(offset: number, ranges: readonly OffsetRange[]): OffsetRange[] {
+  return ranges
+    .filter(({ firstOffset }) => firstOffset < offset)
+    .map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset: Math.min(lastOffset, offset - 1) }));
 }
 
 function acquirableIn(window: Window, { firstOffset, lastOffset }: OffsetRange): number {
@@ -184,9 +199,9 @@ function choose(
   batches: readonly OffsetRange[],
   { maxRecords, isStrict }: Demand,
   deliveryCountLimit: number,
-): OffsetRange[] {
+): AcquiredRange[] {
   const suspectFrom = Math.max(MIN_FAILURES_FOR_SUBSETS, Math.ceil(deliveryCountLimit / 2));
-  const chosen: OffsetRange[] = [];
+  const chosen: AcquiredRange[] = [];
   let count = 0;
   let stopOffset = read.lastOffset;
   let subset: { readonly of: OffsetRange; readonly size: number } | undefined;
@@ -208,20 +223,27 @@ function choose(
     }
     let lastOffset = Math.min(run.lastOffset, stopOffset);
     if (subset !== undefined) lastOffset = Math.min(lastOffset, firstOffset + subset.size - count - 1);
-    chosen.push({ firstOffset, lastOffset });
+    chosen.push({ firstOffset, lastOffset, deliveryCount });
     count += lastOffset - firstOffset + 1;
   }
   return chosen;
 }
 
+function overlapping(ranges: readonly OffsetRange[], batches: readonly FoundBatch[]): FoundBatch[] {
+  const found: FoundBatch[] = [];
+  let at = 0;
+  for (const batch of batches) {
+    while (at < ranges.length && ranges[at]!.lastOffset < batch.firstOffset) at++;
+    if (at === ranges.length) break;
+    if (ranges[at]!.firstOffset <= batch.lastOffset) found.push(batch);
+  }
+  return found;
+}
+
 /** The bytes of the batches that overlap `ranges`. Batches that are adjacent in memory share one buffer. */
 function bytesWith(ranges: readonly OffsetRange[], batches: readonly FoundBatch[]): Buffer[] {
   const pieces: { readonly buffer: Buffer; readonly start: number; end: number }[] = [];
-  let at = 0;
-  for (const { firstOffset, lastOffset, view } of batches) {
-    while (at < ranges.length && ranges[at]!.lastOffset < firstOffset) at++;
-    if (at === ranges.length) break;
-    if (ranges[at]!.firstOffset > lastOffset) continue;
+  for (const { view } of overlapping(ranges, batches)) {
     const { buffer, start, sizeInBytes } = view;
     const last = pieces.at(-1);
     if (last?.buffer === buffer && last.end === start) last.end += sizeInBytes;

@@ -275,7 +275,7 @@ export class SharePartition {
 
   /**
    * Acquires records from the result of a read that `nextRead` planned. Returns undefined if the in-memory state was
-   * replaced during the read, and CORRUPT_MESSAGE if the first batch has a corrupt header.
+   * replaced during the read, and CORRUPT_MESSAGE if a corrupt batch comes first.
    */
   acquire(
     demand: Demand,
@@ -300,7 +300,10 @@ export class SharePartition {
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#charge();
     this.#setTimer();
-    return acquisition;
+    const { corruptOffset, acquired } = acquisition;
+    if (corruptOffset === undefined) return acquisition;
+    this.partition.log.reportCorruption(corruptOffset);
+    return acquired.length > 0 ? acquisition : new CorruptBatchError(this.partition.name, corruptOffset);
   }
 
   // Acknowledgement, release and expiry

@@ -335,7 +335,7 @@ export class ShareSession {
 
   /**
    * Turns up to `maxRecords` records from `packed` into deliveries. Oversized and corrupt records are released instead,
-   * so that they eventually reach the delivery limit. If a batch is corrupt, an error is added to `errors`.
+   * so that the broker decides what becomes of them. If a batch is corrupt, an error is added to `errors`.
    */
   async #deliveries(
     packed: Packed,

@@ -4,11 +4,12 @@ import { allBatches, BATCH_HEADER_BYTES, BatchView } from '../../../protocol/rec
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { COUNT } from '../../../protocol/records/layout.ts';
 import { Log } from '../../../src/broker/log/log.ts';
-import { type FoundBatch, foundBatches } from '../../../src/broker/share/acquisition.ts';
+import { acquire, type FoundBatch, foundBatches } from '../../../src/broker/share/acquisition.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
+import { RecordState, Window } from '../../../src/broker/share/window.ts';
 import { bitFlips } from '../../support/bit-flips.ts';
 import { buildLegacy } from '../../support/legacy-messages.ts';
-import { partitionsOf } from '../../support/share-member.ts';
+import { ACCEPT, partitionsOf, RELEASE } from '../../support/share-member.ts';
 import { batch, marker, NOW, produced } from '../log/fixture.ts';
 import { Scene } from './scene.ts';
 
@@ -69,14 +70,14 @@ it('no flipped header bit archives a committed record or delivers an intact abor
 it('stops at a batch that only looks empty, reports it, and delivers it after a repair', () =>
   Scene.of({}, async (scene) => {
     await scene.produce(2, 1, 2);
-    const { acquire } = SharePartition.prototype;
+    const { acquire: original } = SharePartition.prototype;
     const reported = vi.spyOn(Log.prototype, 'reportCorruption').mockImplementation(() => {});
     const corruption = vi.spyOn(SharePartition.prototype, 'acquire');
     onTestFinished(() => void vi.restoreAllMocks());
     corruption.mockImplementation(function (this: SharePartition, demand, next, read) {
       const bytes = Buffer.concat(read.data.records);
       for (const { baseOffset, start } of allBatches(bytes)) if (baseOffset === 2) bytes.writeInt32BE(0, start + COUNT);
-      return acquire.call(this, demand, next, { ...read, data: { ...read.data, records: [bytes] } });
+      return original.call(this, demand, next, { ...read, data: { ...read.data, records: [bytes] } });
     });
     const member = await scene.member();
     expect(await member.take()).toBe('0-1#1');
@@ -85,3 +86,60 @@ it('stops at a batch that only looks empty, reports it, and delivers it after a 
     corruption.mockRestore();
     expect(await member.take()).toBe('2-4#1');
   }));
+
+/** Flips a bit in the records of the batch at `offset` whenever it is read, until `repair` is called. */
+function rot(offset: number) {
+  const { acquire: original } = SharePartition.prototype;
+  const reported = vi.spyOn(Log.prototype, 'reportCorruption').mockImplementation(() => {});
+  const corruption = vi.spyOn(SharePartition.prototype, 'acquire');
+  onTestFinished(() => void vi.restoreAllMocks());
+  corruption.mockImplementation(function (this: SharePartition, demand, next, read) {
+    const bytes = Buffer.concat(read.data.records);
+    for (const { baseOffset, start, sizeInBytes } of allBatches(bytes))
+      if (baseOffset === offset) bytes[start + sizeInBytes - 2]! ^= 1;
+    return original.call(this, demand, next, { ...read, data: { ...read.data, records: [bytes] } });
+  });
+  return { reported, repair: () => corruption.mockRestore() };
+}
+
+it('a corrupt value uses only one attempt, is reported, and is delivered after a repair', () =>
+  Scene.of({ group: { 'share.delivery.count.limit': '5' } }, async (scene) => {
+    await scene.produce(2, 1, 2);
+    const { reported, repair } = rot(2);
+    const member = await scene.member();
+    expect(await member.take()).toBe('0-4#1');
+    await member.say([0, 2, RELEASE], [3, 4, ACCEPT]);
+    expect(await member.take()).toBe('0-1#2');
+    for (let attempt = 0; attempt < 5; attempt++)
+      expect(partitionsOf(await member.fetch())).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
+    expect(reported).toHaveBeenCalledWith(2);
+    repair();
+    expect(await member.take()).toBe('2-2#2');
+  }));
+
+it('a group with a dead-letter topic reports a corrupt value, and does not wait for the repair', () =>
+  Scene.of({ group: { 'errors.deadletterqueue.topic.name': 'dlq.jobs' } }, async (scene) => {
+    await scene.produce(1);
+    const { reported } = rot(0);
+    const member = await scene.member();
+    expect(await member.take()).toBe('0-0#1');
+    await member.say([0, 0, RELEASE]);
+    expect(await member.take()).toBe('0-0#2');
+    expect(reported).toHaveBeenCalledWith(0);
+  }));
+
+it.each([
+  { deliveryCount: 0, checksums: 0 },
+  { deliveryCount: 1, checksums: 1 },
+])('checksums only the batches that it sends again (%j)', ({ deliveryCount, checksums }) => {
+  const found = find(Buffer.concat([0, 1, 2].map((offset) => at(offset, batch(['a'])))));
+  const window = new Window(0, [
+    { firstOffset: 0, lastOffset: 2, deliveryState: RecordState.AVAILABLE, deliveryCount },
+  ]);
+  const isValid = vi.spyOn(BatchView.prototype, 'isValid');
+  onTestFinished(() => isValid.mockRestore());
+  const demand = { memberId: 'm', maxRecords: 1, batchSize: 1, isStrict: true };
+  const settings = { maxRecordLocks: 100, deliveryCountLimit: 5, deadLetters: undefined };
+  expect(acquire(window, { fetchOffset: 0, found }, demand, settings, 1000).acquired).toHaveLength(1);
+  expect(isValid).toHaveBeenCalledTimes(checksums);
+});
