@@ -1,4 +1,4 @@
-import { isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import type { NewRecord } from '../../protocol/records/batch.ts';
 import { CANCEL_HEADER, isScheduleHeader, scheduleId } from '../../protocol/scheduling.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
@@ -41,6 +41,8 @@ export interface PartitionBatch {
   readonly records: readonly NewRecord[];
   /** Whether the batch is addressed to the broker's message scheduler. See `SCHEDULER_REQUEST_OFFSET`. */
   readonly isForScheduler?: boolean;
+  /** Whether an earlier attempt may have written the batch, so that it must keep its sequence number. */
+  readonly mayBeWritten?: boolean;
 }
 
 export interface BatchResponse {
@@ -138,8 +140,8 @@ export class Delivery {
         if (batches.length === 0) waiting.delete(partition);
       }
       const sent = send(
-        wave.map(({ partition, places }) => ({
-          partition,
+        wave.map(({ places, ...batch }) => ({
+          ...batch,
           records: places.map((place) => this.#placed[place]!.record),
           isForScheduler: kindOf(this.#placed[places[0]!]!.record) !== 'ordinary',
         })),
@@ -150,13 +152,12 @@ export class Delivery {
         const given = responses instanceof KafkaError ? responses : responses.get(partition);
         const response = given ?? pending(this.topic, partition);
         const error = response instanceof KafkaError ? response : errorOf(response);
-        const isDoubtful = response instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
         if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
           // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
           // reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
-        } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {
+        } else if (error !== null && !isRefused(batch, response)) {
           waiting.delete(partition);
           unsettled.set(partition, [{ ...batch, mayBeWritten: true }, ...behind]);
           for (const each of [batch, ...behind]) this.#settle(each, response, error);
@@ -224,9 +225,14 @@ function halves(batch: Batch): Batch[] {
   ];
 }
 
-/** Whether the leader may have appended the records despite this error, e.g. before losing leadership. */
-function mayBeWritten({ error }: KafkaError): boolean {
-  return isRetriable(error) || error === 'UNKNOWN_SERVER_ERROR';
+/**
+ * Whether the batch has failed for good, and will not be resent as it is. After any other error, the leader may have
+ * appended it, e.g. before losing leadership.
+ */
+export function isRefused(batch: Pick<Batch, 'mayBeWritten'>, response: BatchResponse | KafkaError): boolean {
+  if (batch.mayBeWritten === true || response instanceof KafkaError) return false;
+  const error = errorName(response.errorCode);
+  return error !== 'NONE' && !isRetriable(error) && error !== 'UNKNOWN_SERVER_ERROR';
 }
 
 function pending(topic: string, partition: number): KafkaError {

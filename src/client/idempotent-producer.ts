@@ -2,7 +2,7 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { INIT_PRODUCER_ID } from '../../protocol/schema/22-init-producer-id.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
-import type { BatchResponses, PartitionBatch } from './delivery.ts';
+import { type BatchResponses, isRefused, type PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
 /** InitProducerId versions above 5 only add two-phase commit, which this client does not use. */
@@ -24,7 +24,7 @@ interface ProducerStamp extends ProducerIdentity {
 
 /**
  * Holds the producer ID and sequence numbers that the broker uses to deduplicate batches. It supports only one delivery
- * at a time. A partition's sequence number advances only when a batch is acknowledged, so a batch whose outcome is
+ * at a time. A partition's sequence number advances when a batch is acknowledged, so a batch whose outcome is
  * unknown is retried with the same sequence number.
  */
 export class IdempotentProducer {
@@ -80,10 +80,16 @@ export class IdempotentProducer {
   }
 
   responded(topic: string, batches: readonly PartitionBatch[], responses: BatchResponses): void {
-    for (const { partition, records, isForScheduler = false } of batches) {
-      if (responses.get(partition)?.errorCode !== ErrorCode.NONE) continue;
-      const { baseSequence } = this.stamp(topic, partition, isForScheduler);
-      this.#sequences.set(sequenceKey(topic, partition, isForScheduler), (baseSequence + records.length) % SEQUENCES);
+    for (const batch of batches) {
+      const { partition, records, isForScheduler = false } = batch;
+      const response = responses.get(partition);
+      if (response === undefined) continue;
+      const isWritten = response.errorCode === ErrorCode.NONE;
+      // The scheduler may have stored part of a batch that it refused, and would take the next batch with that sequence
+      // for a retry. Unlike a log, it needs sequences only to increase.
+      if (!isWritten && !(isForScheduler && isRefused(batch, response))) continue;
+      const next = this.stamp(topic, partition, isForScheduler).baseSequence + (isWritten ? records.length : 1);
+      this.#sequences.set(sequenceKey(topic, partition, isForScheduler), next % SEQUENCES);
     }
   }
 }

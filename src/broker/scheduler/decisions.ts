@@ -10,7 +10,14 @@ import { inlineRecords } from '../../common/records/inline.ts';
 import type { Decision } from '../coordinator/runtime/decision.ts';
 import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import { idOfCopy, newIds } from './message-ids.ts';
-import { decodeCopy, type Receipt, type SchedulerRecord, type SchedulerRequest, sizeOf } from './records.ts';
+import {
+  decodeCopy,
+  type Receipt,
+  type SchedulerRecord,
+  type SchedulerRequest,
+  sizeOf,
+  unpackReceipts,
+} from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
 import { ownerKey } from './usage.ts';
 
@@ -19,6 +26,8 @@ import { ownerKey } from './usage.ts';
  * remembers per producer.
  */
 const RECEIPTS_KEPT = 10;
+/** No retry is this many records behind its producer. Sequences wrap around, so older receipts could look newer. */
+const MAX_SEQUENCE_DISTANCE = 2 ** 28;
 /**
  * The size limit for batches in the scheduler's log. It is small because delivering one message requires reading the
  * whole batch that contains it.
@@ -201,7 +210,9 @@ export function tombstone(id: number): SchedulerRecord {
 }
 
 function receiptsOf(state: SchedulerState, request: SchedulerRequest): readonly Receipt[] {
-  return state.find(request)?.receipts.get(integerKey(request.producerId))?.batches ?? [];
+  const stored = state.find(request)?.receipts.get(integerKey(request.producerId));
+  if (stored === undefined) return [];
+  return unpackReceipts(stored.packed).filter((receipt) => Math.abs(compare(receipt, request)) < MAX_SEQUENCE_DISTANCE);
 }
 
 /**
@@ -243,5 +254,5 @@ type Position = Pick<Receipt, 'producerEpoch' | 'baseSequence'>;
  * at 2^31.
  */
 function compare(one: Position, other: Position): number {
-  return one.producerEpoch - other.producerEpoch || (one.baseSequence - other.baseSequence) << 1;
+  return one.producerEpoch - other.producerEpoch || ((one.baseSequence - other.baseSequence) << 1) >> 1;
 }

@@ -118,6 +118,15 @@ const receiptsValue = schedulerSchema('ScheduleReceiptsValue', {
   owner: string('0', { tagged: '0+', tag: 0 }),
 });
 
+/** Converts receipts to a string, which takes a fifth of the memory of their objects, and less than a `Buffer`. */
+export function packReceipts(batches: readonly Receipt[]): string {
+  return withPrefix(VERSION, receiptsValue, VERSION, { batches }).toString('latin1');
+}
+
+export function unpackReceipts(packed: string): readonly Receipt[] {
+  return bodyOf(receiptsValue, VERSION, Buffer.from(packed, 'latin1')).batches;
+}
+
 export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
   encode(record) {
     switch (record.kind) {

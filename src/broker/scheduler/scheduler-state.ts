@@ -9,6 +9,7 @@ import type { Random } from '../../common/platform/random.ts';
 import { MessageIndex } from './message-index.ts';
 import {
   type Delivery,
+  packReceipts,
   type Receipts,
   type ScheduledMessage,
   type SchedulerRecord,
@@ -16,14 +17,23 @@ import {
   sizeOf,
   type TargetKey,
 } from './records.ts';
-import { ENTRY_WEIGHT, Usage } from './usage.ts';
+import { type Account, ENTRY_WEIGHT, Usage } from './usage.ts';
+
+/** One producer's `Receipts`, in a form that fits in `ENTRY_WEIGHT` whatever their number and their owner's name. */
+interface StoredReceipts {
+  readonly producerId: number;
+  readonly timestampMs: number;
+  readonly account: Account;
+  /** See `packReceipts`. */
+  readonly packed: string;
+}
 
 /** A partition that has scheduled messages, or had some recently. */
 export interface Target {
   readonly key: TargetKey;
   /** The number that identifies this target in the `MessageIndex`. */
   readonly number: number;
-  readonly receipts: Map<IntegerKey, Receipts & { readonly producerId: number }>;
+  readonly receipts: Map<IntegerKey, StoredReceipts>;
   /** The number of messages scheduled for this target, including those in open transactions. */
   count: number;
   delivery: Delivery | null;
@@ -159,12 +169,16 @@ export class SchedulerState {
    * batches were stored rather than which messages will be delivered.
    */
   #setReceipts(target: Target, producerId: number, receipts: Receipts | null): void {
-    const { topicId } = target.key;
-    const previous = target.receipts.get(integerKey(producerId));
-    if (receipts !== null) this.usage.charge(this.usage.open(topicId, receipts.owner), ENTRY_WEIGHT, 0);
-    if (previous !== undefined) this.usage.charge(this.usage.open(topicId, previous.owner), -ENTRY_WEIGHT, 0);
-    if (receipts === null) target.receipts.delete(integerKey(producerId));
-    else target.receipts.set(integerKey(producerId), { ...receipts, producerId });
+    const key = integerKey(producerId);
+    const previous = target.receipts.get(key);
+    if (receipts === null) target.receipts.delete(key);
+    else {
+      const { timestampMs, owner, batches } = receipts;
+      const account = this.usage.open(target.key.topicId, owner);
+      this.usage.charge(account, ENTRY_WEIGHT, 0);
+      target.receipts.set(key, { producerId, timestampMs, account, packed: packReceipts(batches) });
+    }
+    if (previous !== undefined) this.usage.charge(previous.account, -ENTRY_WEIGHT, 0);
   }
 
   #targetOf(id: number): Target | undefined {

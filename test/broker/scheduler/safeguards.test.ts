@@ -12,6 +12,8 @@ import { Scheduling } from '../../../src/broker/scheduler/decisions.ts';
 import type { SchedulerRequest } from '../../../src/broker/scheduler/records.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { SchedulerState } from '../../../src/broker/scheduler/scheduler-state.ts';
+import type { LocalClient } from '../../../src/client/local/local-client.ts';
+import { Producer } from '../../../src/client/producer.ts';
 import { queue } from '../../../src/client/queue/index.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
@@ -211,6 +213,46 @@ test.each([
   const batch = buildBatch(Array(1200).fill(recordWith({ 'samsa-delay-ms': String(HOUR_MS) })), header);
   expect((await produce(broker, batch)).errorCode).toBe(ErrorCode.INVALID_TXN_STATE);
   expect((await produce(broker, batch)).errorCode).toBe(ErrorCode[error]);
+});
+
+test.each([
+  ['a later send', [1000, 1000]],
+  ['a later send of another size', [1000, 10]],
+  ['the next batch of the same send', [3000]],
+])('a refused batch that is partly stored is not mistaken for %s', async (_, lengths) => {
+  const broker = await start();
+  const { step } = Scheduling.prototype;
+  const steps = vi.spyOn(Scheduling.prototype, 'step');
+  onTestFinished(() => steps.mockRestore());
+  steps.mockImplementationOnce(step).mockImplementationOnce(() => {
+    throw new KafkaError('POLICY_VIOLATION', 'no room for the rest');
+  });
+  const producer = new Producer((broker.client as LocalClient).cluster);
+  const outcomes = [];
+  for (const length of lengths)
+    outcomes.push(...(await producer.send('jobs', Array(length).fill({ value: Buffer.alloc(300), delayMs: HOUR_MS }))));
+  const refused = outcomes.filter(({ error }) => error?.error === 'POLICY_VIOLATION').length;
+  const ids = outcomes.flatMap(({ id }) => id ?? []);
+  expect([ids.length > 0, refused + ids.length]).toEqual([true, outcomes.length]);
+  const firstStep = steps.mock.results[0]!.value as ReturnType<typeof step>;
+  const stored = firstStep.records.filter(({ kind }) => kind === 'message').length;
+  expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: stored + ids.length });
+});
+
+test('a producer can schedule rarely among billions of ordinary records', () => {
+  const state = new SchedulerState();
+  const situation = { state, nowMs: 0, random: systemRandom, heldMs: 0, refusal: null, refusalToResume: () => null };
+  const batch = buildBatch([recordWith({ 'samsa-delay-ms': '1' })]);
+  const request = { topicId: 'A'.repeat(22), partition: 0, producerId: 7, producerEpoch: 0, owner: 'alice', batch };
+  const schedule = (baseSequence: number): void => {
+    const scheduling = new Scheduling({ ...request, baseSequence, transactionalId: null } as SchedulerRequest);
+    for (const record of scheduling.step(situation).records) state.replay(0, -1, record);
+  };
+  for (let i = 0; i < 40; i++) {
+    // The second call is a retry.
+    for (const _ of [1, 2]) schedule((i * 144_000_000) % 2 ** 31);
+  }
+  expect(state.index.size).toBe(40);
 });
 
 test('a scheduled record can have 1,000 headers, which are charged as objects', async () => {
