@@ -91,6 +91,11 @@ export interface DeliveryPorts {
   readonly permits: Semaphore;
   /** Limits the total size of the larger messages that are being delivered. Small ones never wait for it. */
   readonly largePermits: Semaphore;
+  /**
+   * Calls `work` once the deliveries have time left in a turn of the event loop. Nothing else makes them yield if their
+   * messages are cached.
+   */
+  readonly inTurn: <T>(work: () => T | Promise<T>) => Promise<T>;
   readonly stats: SchedulerStats;
 }
 
@@ -268,22 +273,24 @@ export class Deliveries {
 
   /** Delivers one batch. After a failure at any step, calling it again continues from the replayed state. */
   async #deliver(target: Target, progress: Progress, permittedBytes: number): Promise<void> {
-    const { clock, image, produce, stats } = this.#ports;
+    const { clock, image, inTurn, produce, stats } = this.#ports;
     const { topicId, partition } = target.key;
     const topic = image().topicsById.get(topicId);
-    if (topic === undefined) return this.#drop(target);
+    if (topic === undefined) return inTurn(() => this.#drop(target));
     const messages = await (target.delivery === null
       ? this.#begin(target, topic, progress, permittedBytes)
       : this.#resume(target));
     const { delivery } = target;
     if (delivery === null) return;
     const { producerId, baseSequence, ids } = delivery;
-    // Use the delivery time as the record timestamp, so that the retention period starts when the message is delivered.
-    const timestamp = clock.now();
-    const batch = buildBatch(
-      messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
-      { producerId, producerEpoch: 0, baseSequence },
-    );
+    const batch = await inTurn(() => {
+      // Use the delivery time as the record timestamp, so that the retention period starts when the message is delivered.
+      const timestamp = clock.now();
+      return buildBatch(
+        messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
+        { producerId, producerEpoch: 0, baseSequence },
+      );
+    });
     // Take the producer out of the pool while the batch is being sent. If the outcome of the send is never learned, the
     // producer's next sequence number is unknown, so the producer must not be reused.
     const name = partitionKey(target.key);
@@ -309,7 +316,7 @@ export class Deliveries {
     // Delete the messages and their delivery record in one atomic batch, so that a new leader never finds a delivery
     // whose messages are gone. There is no need to wait for the commit, because the next delivery is written after this
     // batch in the same log. If this write is lost, the scheduler partition is reloaded and the delivery is repeated.
-    await this.#log.apply([...ids.map(tombstone), noDelivery(target)]);
+    await inTurn(() => this.#log.apply([...ids.map(tombstone), noDelivery(target)]));
   }
 
   /**
@@ -322,13 +329,13 @@ export class Deliveries {
     progress: Progress,
     permittedBytes: number,
   ): Promise<ScheduledMessage[]> {
-    const { clock, dueClock, producerIds, maxMessageBytes } = this.#ports;
+    const { clock, dueClock, inTurn, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
     const { read, release } = this.#log.reader();
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
     progress.beganMs = dueClock.now();
-    for (const id of index.due(target.number, progress.beganMs, progress.maxMessages)) {
+    for (const id of await inTurn(() => index.due(target.number, progress.beganMs, progress.maxMessages))) {
       const entry = index.get(id);
       if (entry === undefined) continue;
       if (entry.bytes > (chosen.size > 0 ? room : permittedBytes)) break;

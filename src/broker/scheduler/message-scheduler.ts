@@ -6,7 +6,7 @@
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { KeyedMutex, Mutex } from '../../common/async/mutex.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import { type Scheduler, TurnBudget } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -45,7 +45,7 @@ const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
 const MAX_CONCURRENT_READS = 4;
 
 export interface MessageSchedulerOptions
-  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'stats'> {
+  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'inTurn' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
   readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
@@ -73,6 +73,7 @@ export class MessageScheduler implements Coordinator {
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
   readonly #largePermits = new Semaphore(() => MAX_LARGE_DELIVERY_BYTES);
   readonly #reads = new Semaphore(() => MAX_CONCURRENT_READS);
+  readonly #turns: TurnBudget;
   readonly #upkeep: BackgroundTasks;
   /**
    * Periodic maintenance starts only when this broker first becomes the leader of a scheduler partition, because a
@@ -83,6 +84,7 @@ export class MessageScheduler implements Coordinator {
   constructor(options: MessageSchedulerOptions) {
     const { writer, clock, scheduler, image, logger } = options;
     this.#options = options;
+    this.#turns = new TurnBudget(clock);
     this.#upkeep = new BackgroundTasks(clock, logger);
     this.#runtime = new CoordinatorRuntime({
       topic: SCHEDULED_MESSAGES_TOPIC,
@@ -293,7 +295,14 @@ export class MessageScheduler implements Coordinator {
           if (leaderEpoch !== undefined) this.#stale.set(partition, leaderEpoch);
         },
       },
-      { ...this.#options, dueClock, permits: this.#permits, largePermits: this.#largePermits, stats: this.stats },
+      {
+        ...this.#options,
+        dueClock,
+        permits: this.#permits,
+        largePermits: this.#largePermits,
+        inTurn: (work) => this.#turns.call('', work),
+        stats: this.stats,
+      },
     );
     return shard;
   }

@@ -47,10 +47,12 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
   readonly state = new SchedulerState();
   readonly deliveries: Deliveries;
   readonly #host: ShardHost;
+  readonly #inTurn: DeliveryPorts['inTurn'];
   #isCurrent = true;
 
   constructor(host: ShardHost, ports: DeliveryPorts) {
     this.#host = host;
+    this.#inTurn = ports.inTurn;
     this.deliveries = new Deliveries(this.state, this, ports);
   }
 
@@ -145,8 +147,12 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
           // The read may have failed because a later batch is corrupt.
           held = await this.#read(offset, 1);
         }
-        [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
       }
+      return this.#inTurn(() => decode(offset));
+    };
+    const decode = (offset: number): ScheduledMessage => {
+      if (batch === undefined)
+        [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
       const found = batch && copyRecord(batch, offset);
       const decoded = found && schedulerRecordSerde.decode(found.key, found.value);
       if (decoded?.kind === 'message' && decoded.value !== null) return decoded.value;

@@ -19,6 +19,7 @@ test('large messages that are due together are read within a budget, and do not 
     dueClock: clock,
     image: () => ({ topicsById: new Map([[topicId, { name: 't' }]]), configs: () => new Map() }),
     maxMessageBytes: () => 2e6,
+    inTurn: async (work: () => unknown) => work(),
     permits: new Semaphore(() => 64),
     largePermits: new Semaphore(() => 2.5e6),
   };

@@ -9,6 +9,7 @@ import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
+import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
 import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
@@ -307,6 +308,54 @@ test('while the disk is full, new messages wait and cancellations still work', a
   isFull.mockRestore();
   expect(await errors).toEqual([ErrorCode.NONE]);
   expect(await jobs.counts()).toMatchObject({ delayed: 2 });
+});
+
+test('messages that are due together are not all read, or removed, in one turn', async () => {
+  const { broker } = await start();
+  await broker.createTopic('wide', { numPartitions: 20 });
+  const messages = Array.from({ length: 1000 }, (_, i) => ({ value: 'a', partition: i % 20, delayMs: HOUR_MS }));
+  // A log that has been read before caches its tail, and then a delivery does not wait for the disk.
+  await broker.produce(
+    'wide',
+    messages.slice(0, 20).map((message) => ({ ...message, delayMs: 1 })),
+  );
+  await broker.waitForRecords('wide', 20, POLL_TIMEOUT_MS);
+  await expect.poll(() => broker.queue('wide').counts(), { timeout: POLL_TIMEOUT_MS }).toMatchObject({ delayed: 0 });
+  await broker.produce('wide', messages);
+  /** Makes a turn's 10 ms last for at most 50 messages, on any machine. */
+  const work = (): void => {
+    for (const endMs = performance.now() + 0.2; performance.now() < endMs; );
+  };
+  let [read, removed] = [0, 0];
+  const { decode } = schedulerRecordSerde;
+  vi.spyOn(schedulerRecordSerde, 'decode').mockImplementation((key, value) => {
+    work();
+    read++;
+    return decode(key, value);
+  });
+  const { replay } = SchedulerShard.prototype;
+  vi.spyOn(SchedulerShard.prototype, 'replay').mockImplementation(function (this: SchedulerShard, ...args) {
+    work();
+    if (args[2].kind === 'message') removed++;
+    replay.apply(this, args);
+  });
+  // No time passes while the clock is advanced, so the deliveries wait until that is over.
+  const waiting: (() => void)[] = [];
+  const { reader } = SchedulerShard.prototype;
+  const readers = vi.spyOn(SchedulerShard.prototype, 'reader');
+  readers.mockImplementation(function (this: SchedulerShard) {
+    const { read, release } = reader.call(this);
+    const together = new Promise<void>((resolve) => waiting.push(resolve));
+    return { read: (offset) => together.then(() => read(offset)), release };
+  });
+  const [mostRead, mostRemoved] = [mostPerTurn(() => read), mostPerTurn(() => removed)];
+  await broker.clock.advance(HOUR_MS);
+  await expect.poll(() => waiting.length, { timeout: POLL_TIMEOUT_MS }).toBe(20);
+  readers.mockRestore();
+  for (const resume of waiting) resume();
+  await expect.poll(() => removed, { timeout: POLL_TIMEOUT_MS }).toBe(1000);
+  expect(mostRead()).toBeLessThanOrEqual(250);
+  expect(mostRemoved()).toBeLessThanOrEqual(250);
 });
 
 test('expired receipts are not all removed in one turn', async () => {
