@@ -82,13 +82,14 @@ await scenario('an executable in a cache that other users can write to is not ru
   const directory = join(shared, 'samsa', 'executables', run('sha256sum', [join(home, name)]).slice(0, 64));
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, name), '#!/bin/sh\n', { mode: 0o755 });
-  chmodSync(join(shared, 'samsa'), 0o777);
+  // The check must start at the top, or the owner of a directory could swap what is below it in the meantime.
+  for (const path of [join(shared, 'samsa'), directory]) chmodSync(path, 0o777);
   const { code, log } = await hold({ SAMSA_CACHE_DIR: join(shared, 'samsa') }).exited;
   assert.equal(code, 1);
-  assert.match(log, /other users can write to .*Set samsa.cache.dir/);
+  assert.match(log, /other users can write to .*samsa\. Set samsa.cache.dir/);
   // Only Linux has XDG_CACHE_HOME.
   if (process.platform !== 'linux') return;
-  chmodSync(join(shared, 'samsa'), 0o700);
+  for (const path of [join(shared, 'samsa'), directory]) chmodSync(path, 0o700);
   chmodSync(shared, 0o777);
   const inShared = await hold({ SAMSA_CACHE_DIR: '', XDG_CACHE_HOME: shared }).exited;
   assert.match(inShared.log, /other users can write to .*shared\. Set samsa.cache.dir/);

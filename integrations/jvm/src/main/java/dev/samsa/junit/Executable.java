@@ -64,12 +64,10 @@ final class Executable {
     }
     // A file gets this name only after it was verified and flushed.
     var target = cacheDirectory().resolve("executables").resolve(sha256).resolve(name);
-    if (Files.isRegularFile(target)) return checkPrivate(target);
+    if (isCached(target)) return target;
     var base = setting("samsa.download.url").orElse(release.getProperty("url"));
     var url = base.replaceFirst("/+$", "") + "/v" + release.getProperty("version") + "/" + name;
     try {
-      createPrivateDirectories(target.getParent());
-      checkPrivate(target);
       // File locks exclude only other processes. An interned string also excludes the threads of all class loaders.
       synchronized (target.toString().intern()) {
         try (var lock = FileChannel.open(target.resolveSibling("lock"), CREATE, WRITE)) {
@@ -144,36 +142,51 @@ final class Executable {
   }
 
   /**
-   * Anyone who can write to the executable or to its directories in the cache could run code as this user. Write access
-   * for the group is harmless if that is the user's private group.
+   * Creates the executable's directories, and returns whether it exists. Anyone who can write to it or to its directories
+   * in the cache could run code as this user. They are checked from the top down, so that nobody else can replace one
+   * after its check.
    */
-  private static Path checkPrivate(Path executable) {
-    if (WINDOWS) return executable;
-    var cache = cacheDirectory();
+  private static boolean isCached(Path executable) {
     try {
-      // Java has no portable way to get the effective user ID.
-      var probe = Files.createTempFile("samsa", null);
-      var self = Files.getAttribute(probe, "unix:uid");
-      Files.delete(probe);
+      var cache = cacheDirectory();
       // Whoever can write to the user's cache directory can replace ours in it, unless it is sticky.
-      var top = setting("samsa.cache.dir").isPresent() ? cache : cache.getParent();
-      for (var path = executable; path != null && path.startsWith(top); path = path.getParent()) {
-        if (!Files.exists(path)) continue;
-        var status = Files.readAttributes(path, "unix:uid,gid,mode");
-        var owner = status.get("uid");
-        var others = !owner.equals(0) && owner.equals(status.get("gid")) ? 0002 : 0022;
-        var mode = (int) status.get("mode");
-        var isSticky = !path.startsWith(cache) && (mode & 01000) != 0;
-        var linkOwner = Files.getAttribute(path, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-        var isTrusted = (owner.equals(self) || owner.equals(0)) && (linkOwner.equals(self) || linkOwner.equals(0));
-        if (isTrusted && (isSticky || (mode & others) == 0)) continue;
-        var advice = "Set samsa.cache.dir to a directory that only you can write to";
-        throw new SamsaException("other users can write to " + path + ". " + advice);
+      var path = setting("samsa.cache.dir").isPresent() ? cache : cache.getParent();
+      var self = WINDOWS ? null : effectiveUserId();
+      for (; !path.equals(executable); path = path.resolve(executable.getName(path.getNameCount()))) {
+        if (!Files.isDirectory(path)) createPrivateDirectories(path);
+        checkPrivate(path, self, !path.startsWith(cache));
       }
-      return executable;
+      if (!Files.isRegularFile(executable)) return false;
+      checkPrivate(executable, self, false);
+      return true;
     } catch (IOException e) {
-      throw new SamsaException("cannot check who can write to " + executable + ": " + e, e);
+      var advice = "Set samsa.cache.dir to a directory that only you can write to, " + ALTERNATIVES;
+      throw new SamsaException("cannot use " + executable + ": " + e + ". " + advice, e);
     }
+  }
+
+  /** Java has no portable way to get this. */
+  private static Object effectiveUserId() throws IOException {
+    var probe = Files.createTempFile("samsa", null);
+    var self = Files.getAttribute(probe, "unix:uid");
+    Files.delete(probe);
+    return self;
+  }
+
+  /** Fails for a missing path too. Write access for the group is harmless if that is the user's private group. */
+  private static void checkPrivate(Path path, Object self, boolean mayBeSticky) throws IOException {
+    if (WINDOWS) return;
+    // Read this first: in a sticky directory, other users can replace only their own entries.
+    var linkOwner = Files.getAttribute(path, "unix:uid", LinkOption.NOFOLLOW_LINKS);
+    var status = Files.readAttributes(path, "unix:uid,gid,mode");
+    var owner = status.get("uid");
+    var others = !owner.equals(0) && owner.equals(status.get("gid")) ? 0002 : 0022;
+    var mode = (int) status.get("mode");
+    var isSticky = mayBeSticky && (mode & 01000) != 0;
+    var isTrusted = (owner.equals(self) || owner.equals(0)) && (linkOwner.equals(self) || linkOwner.equals(0));
+    if (isTrusted && (isSticky || (mode & others) == 0)) return;
+    var advice = "Set samsa.cache.dir to a directory that only you can write to";
+    throw new SamsaException("other users can write to " + path + ". " + advice);
   }
 
   private static void createPrivateDirectories(Path path) throws IOException {
