@@ -80,9 +80,14 @@ export class DirectoryStore implements Store {
     signal?.throwIfAborted();
     const { position = 0, length = Number.POSITIVE_INFINITY } = range ?? {};
     const read = async (): Promise<Buffer> => {
-      const file = await this.#fs.open(this.#pathOf(key), { readOnly: true }).catch((error: unknown) => {
-        throw codeOf(error) === 'ENOENT' ? missingObject(this, key) : error;
-      });
+      await this.#refuseLinks(key);
+      const file = await this.#fs
+        .open(this.#pathOf(key), { readOnly: true, noFollow: true })
+        .catch((error: unknown) => {
+          if (codeOf(error) === 'ELOOP')
+            throw new StoreError('invalid', `${key} in ${this.name} is a symbolic link; replace it with the file`);
+          throw codeOf(error) === 'ENOENT' ? missingObject(this, key) : error;
+        });
       try {
         const bytes = Math.max(0, Math.min(length, (await file.size()) - position));
         return await fill(range?.memory?.subarray(0, bytes) ?? Buffer.allocUnsafe(bytes), file, position);
@@ -138,7 +143,7 @@ export class DirectoryStore implements Store {
     }
   }
 
-  /** Anyone who can write to the directory could otherwise have files elsewhere replaced or deleted. */
+  /** Anyone who can write to the directory could otherwise have files elsewhere read, replaced or deleted. */
   async #refuseLinks(key: string): Promise<void> {
     for (const { index } of key.matchAll(/\//g)) {
       const folder = key.slice(0, index);

@@ -27,7 +27,7 @@ test.skipIf(process.platform === 'win32')('links in a directory archive never le
   const [root, victim] = [join(directory, 'archive'), join(directory, 'victim')];
   mkdirSync(root);
   writeFileSync(victim, 'precious');
-  for (const name of ['a.part', `a.${process.pid}-0.tmp`]) symlinkSync(victim, join(root, name));
+  for (const name of ['a.link', 'a.part', `a.${process.pid}-0.tmp`]) symlinkSync(victim, join(root, name));
   symlinkSync(directory, join(root, 'segments'));
   const store = new DirectoryStore(new NodeFileSystem(), root, 'backups');
   const source = bytesSource(Buffer.from('other'));
@@ -37,6 +37,8 @@ test.skipIf(process.platform === 'win32')('links in a directory archive never le
     () => store.put('segments/victim', source),
     () => store.delete('segments/victim'),
     () => store.list('segments/').next(),
+    () => store.read('segments/victim'),
+    () => store.read('a.link'),
   ];
   for (const attempt of attempts) {
     await expect(attempt()).rejects.toThrow(StoreError);
