@@ -18,6 +18,18 @@ export interface SchemaRecord {
   readonly value: string | null;
 }
 
+/** The largest schema ID or version. Confluent's wire format stores the ID as a signed 32-bit integer. */
+export const MAX_ID = 2 ** 31 - 1;
+export const HIGHEST_IDS_KEY = JSON.stringify({ keytype: 'NOOP', magic: 0 });
+
+/**
+ * Builds a record that stores the highest schema ID of each context, so that IDs are not reused after compaction
+ * removes a deleted schema. Other registry implementations ignore this record.
+ */
+export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): SchemaRecord {
+  return { key: HIGHEST_IDS_KEY, value: JSON.stringify({ highestIds: Object.fromEntries(highestIds) }) };
+}
+
 export const MAX_REFERENCES = 1000;
 export const MAX_REFERRING_CONTEXT_CHARS = 255;
 

@@ -1,9 +1,16 @@
 /** Chooses the schema registry records that a mirror or restore may apply to another registry (ADR 0132). */
 
 import { createHash } from 'node:crypto';
-import { exceedsReferenceLimits, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  exceedsReferenceLimits,
+  HIGHEST_IDS_KEY,
+  highestIdsRecord,
+  MAX_ID,
+  type SchemaRecord,
+} from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
+import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { areInConflict } from './schemas.ts';
@@ -43,10 +50,23 @@ interface Entry {
   /** Identifies a version with its ID and schema, whether or not it is deleted. */
   readonly identity: string;
   readonly references: readonly string[];
+  /** The subject's context, or the one that a CONTEXT record declares. */
+  readonly context: string;
+  /** The subject that a CONFIG record makes this one an alias of. */
+  readonly alias: string | null;
+  /** Whether a registry could have written the record. */
+  readonly isValid: boolean;
 }
 
-/** These record types only reserve schema IDs and context names. */
-const HARMLESS_TYPES: readonly unknown[] = ['NOOP', 'CONTEXT'];
+type Fields = Readonly<Record<string, unknown>>;
+
+const KEY_FIELDS = ['keytype', 'subject', 'version', 'magic', 'tenant', 'context'];
+/** Registries differ in field order and `magic`. A deletion must write a tombstone for each spelling, in one batch. */
+const MAX_SPELLINGS = 8;
+/** Each permanent deletion writes the highest ID of every context in one record, which must fit in a batch. */
+const MAX_CONTEXTS_BYTES = 512 * 1024;
+/** The bytes that this record needs for a context, in addition to its name. */
+const CONTEXT_BYTES = 12;
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
 /** Yields after each record, because parsing a registry can take seconds. */
@@ -55,9 +75,9 @@ export function* selectSchemas(
   destination: readonly SchemaRecord[],
   { selectsTopic, isCopy, isCopiedVersion, copiesMode }: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
-  const entries = yield* entriesOf(source);
-  const latest = byKey(entries);
   const local = byKey(yield* entriesOf(destination));
+  const entries = yield* allowed(yield* entriesOf(source), local);
+  const latest = byKey(entries);
   const registered = new Set<string>();
   // Registries serialize the same key differently, so a version is identified by its parsed key.
   const ownVersions = new Map<string, SchemaRecord>();
@@ -78,17 +98,25 @@ export function* selectSchemas(
     yield;
   }
   const own = yield* withReferences(versions, (subject) => registered.has(subject));
-  for (const { subject, version, record } of versions)
-    if (own.has(subject!)) ownVersions.set(`${version} ${subject}`, record);
+  const ownContexts = new Set<string>();
+  for (const { subject, version, context, record } of versions) {
+    if (!own.has(subject!)) continue;
+    ownVersions.set(`${version} ${subject}`, record);
+    ownContexts.add(context);
+  }
+  for (const { subject, alias } of local.values()) if (subject !== null && own.has(alias!)) own.add(subject);
   const conflicts: SchemaRecord[] = [];
   const selected = yield* withReferences(entries, (subject) => isSelected(subject, selectsTopic));
+  const selectedContexts = new Set(['.']);
+  for (const { subject, context } of entries) if (selected.has(subject!)) selectedContexts.add(context);
+  const selectsContext = (context: string) => selectsTopic === undefined || selectedContexts.has(context);
   const deletedUpTo = new Map<string | null, number>();
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const [skipped, diverged] = [new Set<string>(), new Set<string>()];
   // A name that the source no longer uses stays free for this cluster.
   const inUse = new Set<string | null>();
-  for (const [key, { type, subject, version, isLive, record }] of latest) {
+  for (const [key, { type, subject, version, isLive, context, record }] of latest) {
     yield;
     if (type === 'SCHEMA' && record.value) inUse.add(subject);
     const ownVersion = type === 'SCHEMA' ? ownVersions.get(`${version} ${subject}`) : undefined;
@@ -97,7 +125,10 @@ export function* selectSchemas(
       skipped.add(key);
       if (record.value !== (current?.value ?? null)) names.add(name);
     };
-    if (HARMLESS_TYPES.includes(type)) continue;
+    if (type === 'NOOP' || type === 'CONTEXT') {
+      if (type === 'NOOP' || ownContexts.has(context) || !selectsContext(context)) skipped.add(key);
+      continue;
+    }
     if (subject === null) {
       const isAllowed = selectsTopic === undefined && own.size === 0 && (type !== 'MODE' || copiesMode);
       if (!isAllowed) skip(settings, type === 'MODE' ? 'mode' : 'settings');
@@ -106,7 +137,8 @@ export function* selectSchemas(
     } else if (own.has(subject)) {
       // Only add versions to such a subject. A version that conflicts is passed on without its history, so that
       // `addSchemas` reports it instead of taking this cluster's version for an earlier copy.
-      const isWanted = type === 'SCHEMA' && isLive && !(version <= deletedUpTo.get(subject)!);
+      // A huge version number would leave none for this cluster's next version.
+      const isWanted = type === 'SCHEMA' && isLive && version < MAX_ID / 2 && !(version <= deletedUpTo.get(subject)!);
       if (!isWanted || ownVersion !== undefined) skip(protectedSubjects, subject);
       if (isWanted && ownVersion !== undefined && areInConflict(record, ownVersion))
         conflicts.push({ key: ownVersion.key, value: record.value });
@@ -125,6 +157,17 @@ export function* selectSchemas(
   );
   // `addSchemas` replaces only what it finds in the source's history, so restore what compaction has removed from that.
   const history = [...followed.filter(({ identity }) => isCopiedVersion?.(identity)), ...entries];
+  const copied = history.filter(({ record }) => !skipped.has(record.key));
+  const localIds = local.get(HIGHEST_IDS_KEY)?.record;
+  const highestIds = highestIdsIn(localIds);
+  const knownContexts = new Set([...highestIds.keys(), ...contextsOf(local.values())]);
+  const raised = [...highestIdsIn(latest.get(HIGHEST_IDS_KEY)?.record)].filter(
+    ([context, id]) => selectsContext(context) && id > (highestIds.get(context) ?? 0),
+  );
+  yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(copied)]);
+  // This record is merged instead of copied, so that a source cannot lower or delete this cluster's highest IDs.
+  const merged = highestIdsRecord(new Map([...highestIds, ...raised]));
+  const reservations = raised.length === 0 ? [] : [localIds ?? [], merged].flat();
   const malformed = source.length - entries.length;
   const sentences = [
     [malformed, `the copy skips ${count(malformed, 'malformed or oversized record')} of the schema registry`],
@@ -143,7 +186,7 @@ export function* selectSchemas(
     ],
   ] as const;
   return {
-    records: [...history.map(({ record }) => record).filter(({ key }) => !skipped.has(key)), ...conflicts],
+    records: [...reservations, ...copied.map(({ record }) => record), ...conflicts],
     subjects: [...subjects],
     copiedVersions: [...latest.values()]
       .filter(({ type, subject, record }) => type === 'SCHEMA' && record.value && subjects.has(subject!))
@@ -154,6 +197,83 @@ export function* selectSchemas(
     released: [...released],
     notCopied: sentences.flatMap(([size, sentence]) => (size > 0 ? [sentence] : [])),
   };
+}
+
+/** Returns the valid entries, without those that spell a key in yet another way. */
+function* allowed(entries: readonly Entry[], local: ReadonlyMap<string, Entry>): Generator<undefined, Entry[]> {
+  const spellings = new Map<string, string[]>();
+  const isAdmitted = ({ type, subject, context, version, record: { key } }: Entry): boolean => {
+    const name = textKey(JSON.stringify([type, subject, context, type === 'SCHEMA' ? version : 0]));
+    const known = getOrInsert(spellings, name, () => []);
+    if (known.length < MAX_SPELLINGS && !known.includes(key)) known.push(key);
+    return known.includes(key) || local.has(key);
+  };
+  for (const entry of local.values()) {
+    if (entry.isValid) isAdmitted(entry);
+    yield;
+  }
+  const result: Entry[] = [];
+  for (const entry of entries) {
+    if (entry.isValid && isAdmitted(entry)) result.push(entry);
+    yield;
+  }
+  return result;
+}
+
+/** The allow-list of record types, and of the fields that a registry relies on. */
+function isValid({ key: keyText, value: valueText }: SchemaRecord, key: Fields, value: Fields, subject: string | null) {
+  if (!Object.keys(key).every((field) => KEY_FIELDS.includes(field))) return false;
+  // Confluent's registry takes the subject of some records from the value.
+  if (subject !== null && typeof value.subject === 'string' && subjectOf(value.subject, '.') !== subject) return false;
+  const isTombstone = !valueText;
+  switch (key.keytype) {
+    case 'SCHEMA':
+      return (
+        subject !== null && isId(key.version) && (isTombstone || (isId(value.id) && typeof value.schema === 'string'))
+      );
+    case 'DELETE_SUBJECT':
+      return subject !== null && (isTombstone || isId(value.version));
+    case 'CONFIG':
+    case 'MODE':
+    case 'CLEAR_SUBJECT':
+      return true;
+    case 'CONTEXT':
+      return typeof key.context === 'string' && subject === null;
+    case 'NOOP':
+      return keyText === HIGHEST_IDS_KEY || isTombstone;
+    default:
+      return false;
+  }
+}
+
+function isId(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= MAX_ID;
+}
+
+function highestIdsIn(record: SchemaRecord | undefined): Map<string, number> {
+  const { highestIds } = Object(record?.value && parseRecordJson(record.value));
+  // `Object.entries` would return each character of a string.
+  const entries = typeof highestIds === 'object' ? Object.entries(highestIds ?? {}) : [];
+  return new Map(entries.filter((entry): entry is [string, number] => isId(entry[1])));
+}
+
+/** The contexts that the records leave in a registry. */
+function contextsOf(entries: Iterable<Entry>): string[] {
+  return [...byKey([...entries]).values()].flatMap(({ type, context, record }) =>
+    type === 'SCHEMA' || (type === 'CONTEXT' && record.value) ? [context] : [],
+  );
+}
+
+function* checkContexts(known: ReadonlySet<string>, copied: readonly string[]): Generator<undefined, void> {
+  let bytes = 0;
+  for (const context of new Set([...known, ...copied])) {
+    bytes += CONTEXT_BYTES + Buffer.byteLength(JSON.stringify(context));
+    if (bytes > MAX_CONTEXTS_BYTES && !known.has(context)) {
+      const excess = `the names of the schema contexts would take over ${MAX_CONTEXTS_BYTES / 1024} KiB in this cluster`;
+      throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. Skip the schemas with --no-schemas`);
+    }
+    yield;
+  }
 }
 
 /**
@@ -211,7 +331,8 @@ function entryOf(record: SchemaRecord): Entry[] {
     const key = Object(parseRecordJson(record.key));
     const value = Object(record.value && parseRecordJson(record.value));
     const subject = subjectOf(key.subject, '.');
-    const context = QUALIFIED.exec(subject ?? '')?.[1] ?? '.';
+    const declared = key.keytype === 'CONTEXT' && typeof key.context === 'string' ? key.context : undefined;
+    const context = declared ?? QUALIFIED.exec(typeof key.subject === 'string' ? key.subject : '')?.[1] ?? '.';
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];
     if (exceedsReferenceLimits(subject ?? '', references)) return [];
     const version = Number(key.version ?? value.version);
@@ -227,6 +348,9 @@ function entryOf(record: SchemaRecord): Entry[] {
         // Karapace writes an empty value as a tombstone.
         isLive: Boolean(record.value) && value.deleted !== true,
         references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
+        context,
+        alias: key.keytype === 'CONFIG' ? subjectOf(value.alias, context) : null,
+        isValid: isValid(record, key, value, subject),
       },
     ];
   } catch {

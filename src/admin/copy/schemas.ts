@@ -31,22 +31,42 @@ export class SchemaCollector {
 
   add(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
     this.#budget.spendOnJson(record);
-    const { key, value } = record;
+    const key = record.key?.toString();
     // The registry ignores longer keys too, because they collide in a map.
-    if (key === null || key.length > MAX_KEY_LENGTH) return;
-    this.records.push({ key: key.toString(), value: value?.toString() ?? null });
+    if (key === undefined || key.length > MAX_KEY_LENGTH) return;
+    this.records.push({ key, value: record.value?.toString() ?? null });
+  }
+
+  /**
+   * Counts records as they will be appended, which can be three times their size at the source if they are not UTF-8.
+   * The limit is half of what a registry can load, so a copy always leaves room for this cluster's own schemas.
+   */
+  *reserve(records: readonly SchemaRecord[]): Generator<undefined, void> {
+    for (const { key, value } of records) {
+      try {
+        this.#budget.spendOnJson({
+          key: Buffer.from(key),
+          value: value === null ? null : Buffer.from(value),
+          headers: [],
+        });
+      } catch (cause) {
+        const excess = `the copy would grow this cluster's schema registry beyond ${MAX_REGISTRY_BYTES / 1024 ** 2} MiB`;
+        throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. Skip the schemas with --no-schemas`, { cause });
+      }
+      yield;
+    }
   }
 }
 
 /** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */
 export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Promise<SchemaRecord[]> {
-  return (await cluster.retrying(() => readTopic(cluster, topic)))?.records ?? [];
+  return (await cluster.retrying(() => readTopic(cluster, topic)))?.collector.records ?? [];
 }
 
 /**
  * Applies the schema registry records from `select` that this cluster does not have yet, and returns how many were
  * applied. Registry settings that were changed in this cluster are kept. Rejects with INVALID_REQUEST if a schema ID or
- * a subject version refers to a different schema in this cluster.
+ * a subject version refers to a different schema in this cluster, and with MESSAGE_TOO_LARGE if they do not fit.
  * @param select chooses the records, given this cluster's. It is called again if those change.
  */
 export function addSchemas(
@@ -58,8 +78,10 @@ export function addSchemas(
   let added = 0;
   return cluster.retrying(async () => {
     const found = await readTopic(cluster, topic);
-    const local = found?.records ?? [];
+    const collector = found?.collector ?? new SchemaCollector(topic);
+    const local = collector.records;
     const changes = await runInSlices(cluster, missingRecords(await select(local), local));
+    await runInSlices(cluster, collector.reserve(changes));
     if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
     let offset = found?.endOffset ?? 0;
@@ -87,7 +109,7 @@ async function readTopic(cluster: Cluster, topic: string) {
     for (const message of messages) collector.add(message);
     offset = nextOffset;
   }
-  return { records: collector.records, endOffset: offset };
+  return { collector, endOffset: offset };
 }
 
 /** Yields after each record that it parses or hashes. */

@@ -1,6 +1,7 @@
 /** Version lookups that throw the same not-found errors as Confluent's registry. */
+import { highestIdsRecord } from '../../client/schemas-topic.ts';
 import { RegistryError } from './errors.ts';
-import { highestIdsRecord, type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
+import { type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { DEFAULT_CONTEXT, qualified, splitSubject } from './subjects.ts';
 

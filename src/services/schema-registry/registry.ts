@@ -1,6 +1,11 @@
 /** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import type { Cluster } from '../../client/cluster.ts';
-import { exceedsReferenceLimits, MAX_REFERENCES, MAX_REFERRING_CONTEXT_CHARS } from '../../client/schemas-topic.ts';
+import {
+  exceedsReferenceLimits,
+  MAX_ID,
+  MAX_REFERENCES,
+  MAX_REFERRING_CONTEXT_CHARS,
+} from '../../client/schemas-topic.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
@@ -47,8 +52,6 @@ export interface SchemaRequest extends SchemaContent {
 /** A request whose schema text has been converted to the form in which the registry stores it. */
 type Prepared = Candidate & SchemaRequest;
 
-/** The largest schema ID. Confluent's wire format stores the ID as a signed 32-bit integer. */
-const MAX_ID = 2 ** 31 - 1;
 /**
  * The sandbox task owner used for all schema changes, instead of the requesting client. Changes run one at a time, so
  * if one of them had to wait behind its client's other tasks, it would delay every other change.
@@ -189,7 +192,7 @@ export class SchemaRegistry {
       const same =
         state.withGuid(guid).find((each) => contextOf(each.subject) === context && isSame(each)) ??
         (await this.#find(state, prepared, withSameParts));
-      return same ?? { ...prepared, guid, id: (state.highestIds.get(context) ?? 0) + 1 };
+      return same ?? { ...prepared, guid, id: nextId(state, context, guid) };
     }
     const reject = (what: string) =>
       new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
@@ -265,6 +268,18 @@ export class SchemaRegistry {
     }
     return undefined;
   }
+}
+
+/**
+ * One imported or copied record can raise the highest ID to the limit for good. IDs then come from the upper half of
+ * the range, chosen by the GUID, so that a permanently deleted schema's ID is very unlikely to be reused.
+ */
+function nextId(state: RegistryState, context: string, guid: string): number {
+  const highest = state.highestIds.get(context) ?? 0;
+  if (highest < MAX_ID) return highest + 1;
+  let id = MAX_ID - (Number.parseInt(guid.slice(0, 8), 16) % 2 ** 30);
+  while (state.withId(context, id).length > 0) id--;
+  return id;
 }
 
 /**

@@ -112,3 +112,13 @@ test('records that are produced to the topic directly cannot make the registry e
   for (let i = 0; i < 9; i++) await broker.client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
   expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
 });
+
+test('a record that claims the highest possible ID does not end all registrations', async () => {
+  await register('a', avro(['id']));
+  const value = JSON.stringify({ highestIds: { '.': 2 ** 31 - 1 } });
+  await broker.produce('_schemas', [{ key: '{"keytype":"NOOP","magic":0}', value }]);
+  const ids = [(await register('b', avro(['b']))).body.id, (await register('c', avro(['c']))).body.id];
+  for (const id of ids) expect(id >= 2 ** 30 && id < 2 ** 31).toBe(true);
+  expect(ids[0]).not.toBe(ids[1]);
+  expect((await ask(`GET /schemas/ids/${ids[0]}`)).body).toMatchObject(avro(['b']));
+});

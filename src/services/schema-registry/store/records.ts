@@ -71,17 +71,6 @@ export function contextRecord(context: string): StoreRecord {
 }
 
 /**
- * Builds a record that stores the highest schema ID of each context, so that IDs are not reused after compaction
- * removes a deleted schema. Other registry implementations ignore this record.
- */
-export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): StoreRecord {
-  return {
-    key: JSON.stringify({ keytype: 'NOOP', magic: 0 }),
-    value: JSON.stringify({ highestIds: Object.fromEntries(highestIds) }),
-  };
-}
-
-/**
  * Returns a schema's content as it appears in records and responses, where the default schema type and an empty
  * reference list are omitted.
  */
