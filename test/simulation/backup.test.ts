@@ -208,6 +208,11 @@ describe('with three nodes', () => {
       ['0:a', '1:lost'],
       ['0:a', '1:b', '2:c'],
     ]);
+    await world.backUp();
+    for (const keep of [1, 2]) {
+      const { warnings } = await world.finish(prune(world.bucket, { signal, keep, dryRun: true }));
+      expect(warnings).toEqual([`backup ${first.id} has the last copy of records that orders-0 lost afterwards`]);
+    }
   });
 });
 

@@ -88,6 +88,8 @@ export interface Backup extends ClusterState {
   readonly cutAfterMs?: number;
   /** One sentence for each other thing that the backup lacks, or that cannot be restored from it. */
   readonly omissions?: readonly string[];
+  /** The names of the partitions that have lost records which the previous backup has. */
+  readonly truncated?: readonly string[];
 }
 
 export interface Checkpoint {

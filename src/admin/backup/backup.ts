@@ -202,7 +202,13 @@ async function takePass(
   // With a selection, the scheduler's log is copied without the messages of other topics.
   const hasSameTopics = !isSelection || jobs.every((job) => partitionKey(job) in checkpoint.logs);
   const resumesScheduler = passes.checkpoint !== undefined && hasSameTopics;
-  await findArchivedLogs(cluster, archive, jobs, { previous, checkpoint, timeMs, resumesScheduler }, warn);
+  const truncated = await findArchivedLogs(
+    cluster,
+    archive,
+    jobs,
+    { previous, checkpoint, timeMs, resumesScheduler },
+    warn,
+  );
   for (const { topicId, endOffset, log } of jobs)
     newOffsets.set(topicId, (newOffsets.get(topicId) ?? 0) + endOffset - log.endOffset);
   const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
@@ -279,6 +285,7 @@ async function takePass(
     isSelection,
     cutAfterMs,
     omissions: omissions.slice(-MAX_OMISSIONS),
+    ...(truncated.length > 0 && { truncated }),
     ...state,
   };
   await commit(archive, backup);
@@ -493,7 +500,7 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
 
 /**
  * Initializes each job's `log` with the part of the partition that was already archived, either by the previous backup
- * or by an interrupted one.
+ * or by an interrupted one. Returns the partitions that have lost records of the previous backup.
  */
 async function findArchivedLogs(
   cluster: Cluster,
@@ -506,14 +513,16 @@ async function findArchivedLogs(
     resumesScheduler,
   }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number; resumesScheduler: boolean },
   warn: Warn,
-): Promise<void> {
+): Promise<string[]> {
   const stored = await archive.usableSegments();
+  const truncated: string[] = [];
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
     const configs = [job.definition.configs, previousTopics.get(job.topicId)?.configs ?? {}];
     if (configs.some((each) => mayMissTombstones(each, timeMs - sinceMs))) return false;
     if (!(await hasDiverged(cluster, job, log))) return true;
     warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
+    if (log === previousTopics.get(job.topicId)?.partitions[job.partition]) truncated.push(partitionName(job));
     return false;
   };
   const isStored = (job: Job, { segments }: ArchivedLog): boolean => {
@@ -541,6 +550,7 @@ async function findArchivedLogs(
     const log = candidate && startingAt({ ...candidate, isContinuation }, job.startOffset);
     job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
   });
+  return truncated.sort();
 }
 
 async function copyLogs(

@@ -1,5 +1,5 @@
 /** Lists, verifies and prunes the backups in an archive. None of this needs a cluster. */
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import type { Store } from '../../common/storage/store.ts';
 import {
   Archive,
@@ -106,7 +106,7 @@ function report({ key, fault }: DamagedObject, backups: readonly string[] = []):
 /** @param previous the backup before the first of `ids` */
 async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions, previous?: Backup) {
   const damaged: Verification['damaged'][number][] = [];
-  const segments = new Map<string, ArchivedSegment & { backups: string[] }>();
+  const segments = new Map<string, ArchivedSegment>();
   const topicIds = new Set<string>();
   const warnings: string[] = [];
   const lastOmittedIn = new Map<string, string>();
@@ -123,12 +123,11 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
-    for (const [key, segment] of segmentsOf(backup)) {
-      getOrInsert(segments, key, () => ({ ...segment, backups: [] })).backups.push(id);
-    }
+    for (const [key, segment] of segmentsOf(backup)) if (!segments.has(key)) segments.set(key, segment);
   }
   for (const [sentence, id] of lastOmittedIn) warnings.push(`backup ${id}: ${sentence}`);
   const total = totalBytes(segments.values());
+  const affected = new Map<string, string[]>();
   await transferEach(
     [...segments],
     { ...options, label: 'verifying', total },
@@ -137,11 +136,18 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
         const refusal = refusalOf(await archive.readSegment(key, segment, signal));
         if (refusal !== undefined) warnings.push(`${key} cannot be restored: ${refusal}`);
       } catch (failure) {
-        damaged.push(report(damage(failure), segment.backups));
+        affected.set(key, []);
+        damaged.push(report(damage(failure), affected.get(key)));
       }
       advance(segment.sizeBytes);
     },
   );
+  // Read the backups again, because a list for every segment would grow with the square of a chain's length.
+  for (const id of affected.size === 0 ? [] : ids) {
+    options.signal.throwIfAborted();
+    const backup = await archive.readBackup(id).catch(damage);
+    for (const key of backup instanceof DamagedObject ? [] : segmentsOf(backup).keys()) affected.get(key)?.push(id);
+  }
   const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings };
   return { result, segments, topicIds };
 }
@@ -213,7 +219,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     if (!segments.has(key) && partial.createdMs < latestMs - ABANDONED_MS) unneeded.set(key, partial);
   }
   // What the kept backups lack may be in the deleted ones.
-  const warnings = deleted.length === 0 ? [] : [...(await lastCopies(archive, deleted, topicIds)), ...result.warnings];
+  const warnings =
+    deleted.length === 0 ? [] : [...(await lastCopies(archive, deleted, kept[0]!, topicIds)), ...result.warnings];
   if (options.dryRun !== true) {
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is
     // interrupted or a backup runs concurrently.
@@ -244,13 +251,24 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
 
 /**
  * Returns a warning for each topic whose last copy is about to be deleted. Such a topic is in one of the backups listed
- * in `ids`, but is not in `keptTopicIds`.
+ * in `ids`, but is not in `keptTopicIds`. Also warns of records that the cluster lost before the following backup.
  */
-async function lastCopies(archive: Archive, ids: readonly string[], keptTopicIds: ReadonlySet<string>) {
+async function lastCopies(
+  archive: Archive,
+  ids: readonly string[],
+  firstKeptId: string,
+  keptTopicIds: ReadonlySet<string>,
+) {
   const warnings = new Map<string, string>();
-  for (const id of ids) {
+  for (const [at, id] of [...ids, firstKeptId].entries()) {
     const backup = await archive.readBackup(id).catch(damage);
-    for (const { name, topicId, role } of backup instanceof DamagedObject ? [] : backup.topics) {
+    if (backup instanceof DamagedObject) continue;
+    if (at > 0 && backup.truncated !== undefined)
+      warnings.set(
+        id,
+        `backup ${ids[at - 1]} has the last copy of records that ${someOf(backup.truncated)} lost afterwards`,
+      );
+    for (const { name, topicId, role } of backup.topics) {
       if (role === 'history' || keptTopicIds.has(topicId)) continue;
       warnings.set(topicId, `backup ${id} has the last copy of ${name} (topic ID ${topicId})`);
     }

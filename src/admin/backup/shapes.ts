@@ -105,4 +105,5 @@ export const BACKUP_SHAPE = object({
   isSelection: optional(flag),
   cutAfterMs: optional(count),
   omissions: optional(list(text)),
+  truncated: optional(list(text)),
 });

@@ -42,6 +42,8 @@ const MAX_BATCH_RECORDS = 200_000;
 const REQUEST_BYTES = 512 * 1024;
 /** The weight of each record and header, because the scheduler decodes a request in one step. */
 const OBJECT_BYTES = 128;
+/** Sorting this many offsets takes a few milliseconds. */
+const SORT_STEP = 2 ** 15;
 /** A key or value starts with an int16. */
 const PREFIX_BYTES = 2;
 const MAX_MESSAGES_CONFIG = 'samsa.scheduler.max.messages';
@@ -86,28 +88,25 @@ export function isAtOrBefore(baseSequence: number, lastSequence: number | undefi
  * @param scheduler lets a broker that runs this serve its clients in between
  */
 export async function findPending(log: SchedulerLog, copies: Copies, scheduler?: Scheduler): Promise<Float64Array> {
-  const pending = new Map<IntegerKey, number>();
+  const pending = new PendingMessages();
   const uncommitted = new Map<IntegerKey, IntegerKey[]>();
   /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
   const held = new Map<IntegerKey, number>();
-  const inDoubt = new Map<IntegerKey, Delivery & { readonly copy: CopyOfTarget }>();
   let uncommittedCount = 0;
   const addDelivery = (key: Buffer, value: Buffer): void => {
     const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(foreignReader(key))));
     if (copy === undefined || value.length > MAX_DELIVERY_BYTES) return;
     const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(foreignReader(value));
-    const delivery = { producerId, baseSequence, copy };
-    for (const id of ids.map(integerKey)) if (pending.has(id)) inDoubt.set(id, delivery);
+    for (const id of ids) pending.doubt(integerKey(id), { producerId, baseSequence }, copy);
   };
   const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(foreignReader(key!)).id);
   const isChange = ({ key, value }: Record): boolean =>
-    value === null ? pending.has(idOf(key)) && !inDoubt.has(idOf(key)) : copies.has(partitionKey(targetOf(value)));
+    value === null ? pending.isUndelivered(idOf(key)) : copies.has(partitionKey(targetOf(value)));
   const addMessage = (batch: BatchView, { key, value, offset }: Record): void => {
     const id = idOf(key);
     if (value === null) {
       pending.delete(id);
       held.delete(id);
-      inDoubt.delete(id);
     } else if (copies.has(partitionKey(targetOf(value)))) {
       if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany(`${MAX_PENDING} delayed messages`);
       if (!batch.isTransactional) return void pending.set(id, offset);
@@ -147,11 +146,77 @@ export async function findPending(log: SchedulerLog, copies: Copies, scheduler?:
   }
   const slices = scheduler?.slices();
   for await (const chunk of log.read()) await (slices?.begin().run(replay(chunk)) ?? runToEnd(replay(chunk)));
-  for (const [id, delivery] of inDoubt) {
+  const offsets = new Float64Array(pending.size);
+  let length = 0;
+  for (const { offset, delivery, copy } of pending) {
     if (slices?.isOver) await slices.pause();
-    if (await delivery.copy.has(delivery)) pending.delete(id);
+    if (copy === undefined || !(await copy.has(delivery))) offsets[length++] = offset;
   }
-  return Float64Array.from(pending.values()).sort();
+  const sorting = sort(offsets.subarray(0, length));
+  await (slices?.begin().run(sorting) ?? runToEnd(sorting));
+  return offsets.subarray(0, length);
+}
+
+/** Stores its fields in parallel arrays, because an object for each of 2 million messages would double the memory. */
+class PendingMessages {
+  readonly #slots = new Map<IntegerKey, number>();
+  readonly #freeSlots: number[] = [];
+  readonly #offsets: number[] = [];
+  readonly #producerIds: number[] = [];
+  readonly #baseSequences: number[] = [];
+  /** Set for a message that is in doubt: it has a delivery, which the copy may or may not include. */
+  readonly #copies: (CopyOfTarget | undefined)[] = [];
+
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  set(id: IntegerKey, offset: number): void {
+    const slot = getOrInsert(this.#slots, id, () => {
+      const free = this.#freeSlots.pop() ?? this.#offsets.length;
+      [this.#producerIds[free], this.#baseSequences[free], this.#copies[free]] = [-1, -1, undefined];
+      return free;
+    });
+    this.#offsets[slot] = offset;
+  }
+
+  delete(id: IntegerKey): void {
+    const slot = this.#slots.get(id);
+    if (this.#slots.delete(id)) this.#freeSlots.push(slot!);
+  }
+
+  doubt(id: IntegerKey, { producerId, baseSequence }: Delivery, copy: CopyOfTarget): void {
+    const slot = this.#slots.get(id);
+    if (slot === undefined) return;
+    [this.#producerIds[slot], this.#baseSequences[slot], this.#copies[slot]] = [producerId, baseSequence, copy];
+  }
+
+  isUndelivered(id: IntegerKey): boolean {
+    const slot = this.#slots.get(id);
+    return slot !== undefined && this.#copies[slot] === undefined;
+  }
+
+  *[Symbol.iterator]() {
+    for (const slot of this.#slots.values()) {
+      const delivery = { producerId: this.#producerIds[slot]!, baseSequence: this.#baseSequences[slot]! };
+      yield { offset: this.#offsets[slot]!, delivery, copy: this.#copies[slot] };
+    }
+  }
+}
+
+/** An in-place merge sort that yields after each `SORT_STEP` values. */
+function* sort(values: Float64Array): Generator<undefined, void> {
+  yield;
+  if (values.length <= SORT_STEP) return void values.sort();
+  const middle = values.length >> 1;
+  const [left, right] = [values.slice(0, middle), values.subarray(middle)];
+  yield* sort(left);
+  yield* sort(right);
+  for (let l = 0, r = 0; l < left.length; ) {
+    const at = l + r;
+    values[at] = r < right.length && right[r]! < left[l]! ? right[r++]! : left[l++]!;
+    if (at % SORT_STEP === 0) yield;
+  }
 }
 
 /**
