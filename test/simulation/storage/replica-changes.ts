@@ -161,7 +161,7 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
   world.tell(`damage ${path} at offset ${from}: ${damage}`);
   if (damage === 'lose') await disk.remove(path);
   else if (damage === 'shorten') {
-    await disk.writeFile(path, bytes.subarray(0, start + (world.chance(0.5) ? 0 : 30)), { sync: true });
+    await disk.writeFile(path, bytes.subarray(0, start + world.pick([0, 30, sizeInBytes - 1])!), { sync: true });
   } else {
     bytes[start + (damage === 'offset' ? 6 : damage === 'length' ? 10 : sizeInBytes - 2)]! ^= 0x40;
     await disk.writeFile(path, bytes, { sync: true });

@@ -98,10 +98,14 @@ export class ReplicaModel {
     const timestamp = world.time.now() - 12 * 3_600_000 + (id - backdated) * BATCH_INTERVAL_MS;
     // As in transaction version 2, a marker bumps the epoch. Compaction then keeps no trace of the batch before it.
     const header = { baseOffset, partitionLeaderEpoch: epoch, producerId, producerEpoch: kind === 'plain' ? 0 : id };
-    const contents = Array.from({ length: isMarker ? 1 : world.count(1, 3) }, (_, at) => ({
+    // A value may hold a valid batch, which recovery must never take for a part of the log.
+    const inner = world.chance(0.25)
+      ? [buildBatch([{ timestamp, key: null, value: null }], { baseOffset: baseOffset + world.pick([1, 2, 1000])! })]
+      : [];
+    const contents = Array.from({ length: isMarker || inner.length > 0 ? 1 : world.count(1, 3) }, (_, at) => ({
       timestamp,
       key: Buffer.from(hasSharedKey ? 'shared' : `${id}.${at}`),
-      value: Buffer.from(`value ${id}`),
+      value: Buffer.concat([Buffer.from(`value ${id}`), ...inner, Buffer.from('.')]),
     }));
     const bytes = isMarker
       ? buildEndTxnMarker({ ...header, type: kind, coordinatorEpoch: 0, timestamp })

@@ -6,7 +6,8 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
-import { LENGTH } from '../../../../protocol/records/layout.ts';
+import { crc32c, extendChecksum } from '../../../../protocol/records/crc32c.ts';
+import { ATTRIBUTES, COMPRESSION_MASK, COUNT, CRC, LENGTH } from '../../../../protocol/records/layout.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { batchFault } from '../appends/batch-fault.ts';
@@ -49,10 +50,10 @@ const BLANK = Buffer.alloc(48);
  */
 export async function findDamage(segment: Segment, first: DamageAt, limit: number | undefined): Promise<DamagedPart[]> {
   const parts: DamagedPart[] = [];
-  const below = limit ?? segment.baseOffset + MAX_OFFSETS;
+  const search = new Search(segment, limit ?? segment.baseOffset + MAX_OFFSETS);
   let at = first;
   while (at.position < segment.sizeInBytes) {
-    const next = await nextValidBatch(segment, at.position, { from: at.offset, below });
+    const next = await search.after(at);
     if (next === undefined) {
       if (limit !== undefined) parts.push({ ...at, end: segment.sizeInBytes, nextOffset: limit });
       break;
@@ -245,67 +246,134 @@ async function copy(
   return at + done;
 }
 
-// Finds the next valid batch after a corrupt one. If only the payload is corrupt, the length field leads to the next
-// batch. Otherwise every byte position is tried.
-
-/** The range that the offsets of the next valid batch must fall in. */
-interface OffsetRange {
-  readonly from: number;
-  readonly below: number;
-}
-
 interface ValidBatch {
   readonly position: number;
   readonly baseOffset: number;
 }
 
+const PAGE_BYTES = 4096;
 const WINDOW_BYTES = 1024 ** 2;
+const MIN_RECORD_BYTES = 6;
+const MAX_VARINT_BYTES = 5;
+/** How often the search may read a segment to check guesses. Hostile values would otherwise take quadratic time. */
+const MAX_PASSES = 8;
 
 /**
- * Finds the first valid batch after a corrupt one.
- * @param position the position at which the corrupt batch starts
+ * Finds the next valid batch after a corrupt one. A record's value may itself contain valid batches, so the search
+ * skips each corrupt batch whose end can be told. Only after a destroyed header is every byte position tried.
  */
-async function nextValidBatch(
-  segment: Segment,
-  position: number,
-  offsets: OffsetRange,
-): Promise<ValidBatch | undefined> {
-  const search = new Search(segment, offsets);
-  return (await search.afterFrame(position)) ?? (await search.anywhere(position + 1));
-}
-
 class Search {
   readonly #segment: Segment;
-  readonly #offsets: OffsetRange;
+  /** The offsets of the next valid batch must be at least `#from`, and less than `#below`. */
+  #from = 0;
+  readonly #below: number;
+  #spentBytes = 0;
 
-  constructor(segment: Segment, offsets: OffsetRange) {
+  constructor(segment: Segment, below: number) {
     this.#segment = segment;
-    this.#offsets = offsets;
+    this.#below = below;
   }
 
-  async afterFrame(position: number): Promise<ValidBatch | undefined> {
-    const header = await this.#read(position, BATCH_HEADER_BYTES);
-    if (header.length < BATCH_HEADER_BYTES || frameFault(header, 0) !== undefined) return undefined;
-    const next = position + LOG_OVERHEAD_BYTES + readInt32(header, LENGTH);
-    return next + MIN_BATCH_BYTES > this.#segment.sizeInBytes
-      ? undefined
-      : this.#batchAt(next, await this.#read(next, BATCH_HEADER_BYTES), 0);
-  }
-
-  async anywhere(start: number): Promise<ValidBatch | undefined> {
-    const { sizeInBytes } = this.#segment;
-    for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
-      const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
-      // Skip ranges that are all zeros, which are unused space in a preallocated file.
-      if (window.equals(Buffer.alloc(window.length))) continue;
-      const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
-      for (let inWindow = 0; inWindow < end; inWindow++) {
-        if (!this.#mayBegin(window, inWindow, at)) continue;
-        const found = await this.#batchAt(at + inWindow, window, inWindow);
-        if (found !== undefined) return found;
-      }
+  async after({ position, offset }: DamageAt): Promise<ValidBatch | undefined> {
+    this.#from = offset;
+    let start = position;
+    for (let end = await this.#endOf(start); end !== undefined; end = await this.#endOf(start)) {
+      const found = await this.#batchAt(end);
+      if (found !== undefined) return found;
+      start = end;
+    }
+    for await (const candidate of this.#candidates(start + 1, this.#segment.sizeInBytes)) {
+      const found = await this.#batchAt(candidate);
+      if (found !== undefined) return found;
     }
     return undefined;
+  }
+
+  /** Where a corrupt batch ends, which is past the end of the file if it is torn. Undefined if nothing shows it. */
+  async #endOf(position: number): Promise<number | undefined> {
+    const header = await this.#read(position, BATCH_HEADER_BYTES);
+    if (header.length < BATCH_HEADER_BYTES) return undefined;
+    const batch = new BatchView(header);
+    const checksum = header.readUInt32BE(CRC);
+    const declared = position + batch.sizeInBytes;
+    const isCompressed = (header.readInt16BE(ATTRIBUTES) & COMPRESSION_MASK) !== 0;
+    // A producer can make a part of its batch match the checksum, but it cannot make the records end early.
+    const end = isCompressed ? undefined : await this.#endOfRecords(position, readInt32(header, COUNT));
+    if (end !== undefined) {
+      if (end === declared || (await this.#matches(checksum, position, end))) return end;
+      if ((await this.#batchAt(end))?.baseOffset === batch.nextOffset) return end;
+    }
+    if (this.#isPlausible(batch)) {
+      return (isCompressed ? await this.#endByChecksum(checksum, position, declared) : undefined) ?? declared;
+    }
+    if (batch.sizeInBytes < MIN_BATCH_BYTES) return undefined;
+    const isEnd = (await this.#batchAt(declared)) !== undefined || (await this.#matches(checksum, position, declared));
+    return isEnd ? declared : undefined;
+  }
+
+  /** Whether a header looks like one that was written here, and not like garbage. */
+  #isPlausible(batch: BatchView): boolean {
+    if (batch.magic !== 2 || batch.sizeInBytes < BATCH_HEADER_BYTES) return false;
+    return this.#fits(batch) && batch.count >= 0 && batch.count <= batch.lastOffsetDelta + 1;
+  }
+
+  #fits({ baseOffset, lastOffset }: BatchView): boolean {
+    return baseOffset >= this.#from && lastOffset >= baseOffset && lastOffset < this.#below;
+  }
+
+  /** Follows the lengths of an uncompressed batch's records. */
+  async #endOfRecords(position: number, count: number): Promise<number | undefined> {
+    let end = position + BATCH_HEADER_BYTES;
+    let page: Buffer = Buffer.alloc(0);
+    let pageAt = end;
+    for (let left = count; left > 0; left--) {
+      if (!this.#spend(MIN_RECORD_BYTES, position)) return undefined;
+      if (end + MAX_VARINT_BYTES > pageAt + page.length) [page, pageAt] = [await this.#read(end, PAGE_BYTES), end];
+      if (page.length < MAX_VARINT_BYTES) return undefined;
+      let zigzag = 0;
+      for (let index = 0, hasMore = true; hasMore; index++) {
+        if (index === MAX_VARINT_BYTES) return undefined;
+        const byte = page[end++ - pageAt]!;
+        zigzag += (byte & 0x7f) * 128 ** index;
+        hasMore = byte >= 0x80;
+      }
+      if (zigzag % 2 === 1 || zigzag / 2 < MIN_RECORD_BYTES) return undefined;
+      end += zigzag / 2;
+    }
+    return end;
+  }
+
+  /** Finds the end of a batch whose length is too large: the start of a batch up to which the checksum matches. */
+  async #endByChecksum(expected: number, position: number, declared: number): Promise<number | undefined> {
+    let checksum = 0;
+    let at = position + ATTRIBUTES;
+    for await (const candidate of this.#candidates(position + BATCH_HEADER_BYTES, declared)) {
+      for (; at < candidate; at = Math.min(at + WINDOW_BYTES, candidate)) {
+        checksum = extendChecksum(checksum, await this.#read(at, Math.min(WINDOW_BYTES, candidate - at)), false);
+      }
+      if (checksum === expected) return candidate;
+    }
+    return undefined;
+  }
+
+  async #matches(checksum: number, position: number, end: number): Promise<boolean> {
+    const size = end - position;
+    if (size < BATCH_HEADER_BYTES || size > MAX_TORN_BYTES || end > this.#segment.sizeInBytes) return false;
+    return this.#spend(size, position) && crc32c(await this.#read(position, size), ATTRIBUTES) === checksum;
+  }
+
+  /** The positions from `start` up to, but not including, `end` at which a batch may begin. */
+  async *#candidates(start: number, end: number): AsyncGenerator<number> {
+    const stop = Math.min(end, this.#segment.sizeInBytes - MIN_BATCH_BYTES + 1);
+    for (let at = start, size = PAGE_BYTES; at < stop; at += size, size = Math.min(2 * size, WINDOW_BYTES)) {
+      const window = await this.#read(at, size + BATCH_HEADER_BYTES);
+      // Skip ranges that are all zeros, which are unused space in a preallocated file.
+      if (window.equals(Buffer.alloc(window.length))) continue;
+      const count = Math.min(size, stop - at, window.length - MIN_BATCH_BYTES + 1);
+      for (let inWindow = 0; inWindow < count; inWindow++) {
+        if (this.#mayBegin(window, inWindow, at)) yield at + inWindow;
+      }
+    }
   }
 
   /**
@@ -318,22 +386,28 @@ class Search {
     const size = LOG_OVERHEAD_BYTES + readInt32(bytes, at + LENGTH);
     if (size < MIN_BATCH_BYTES || windowAt + at + size > this.#segment.sizeInBytes) return false;
     const offset = readInt64(bytes, at);
-    return offset >= this.#offsets.from && offset < this.#offsets.below && frameFault(bytes, at) === undefined;
+    return offset >= this.#from && offset < this.#below && frameFault(bytes, at) === undefined;
   }
 
-  async #batchAt(position: number, header: Buffer, at: number): Promise<ValidBatch | undefined> {
-    if (!this.#mayBegin(header, at, position - at)) return undefined;
-    const size = LOG_OVERHEAD_BYTES + readInt32(header, at + LENGTH);
+  async #batchAt(position: number): Promise<ValidBatch | undefined> {
+    const header = await this.#read(position, BATCH_HEADER_BYTES);
+    if (header.length < MIN_BATCH_BYTES || !this.#mayBegin(header, 0, position)) return undefined;
+    const size = LOG_OVERHEAD_BYTES + readInt32(header, LENGTH);
+    if (!this.#spend(size, position)) return undefined;
     const batch = new BatchView(await this.#read(position, size));
-    if (batch.buffer.length < size || !batch.isValid()) return undefined;
-    const { baseOffset, lastOffset } = batch;
-    const { from, below } = this.#offsets;
-    const fits = baseOffset >= from && lastOffset >= baseOffset && lastOffset < below;
-    return fits ? { position, baseOffset } : undefined;
+    if (batch.buffer.length < size || !batch.isValid() || !this.#fits(batch)) return undefined;
+    return { position, baseOffset: batch.baseOffset };
+  }
+
+  /** Whether a check may read `bytes`. The allowance grows with `position`, so it recovers after a hostile value. */
+  #spend(bytes: number, position: number): boolean {
+    if (this.#spentBytes + bytes > MAX_PASSES * (this.#segment.sizeInBytes + position)) return false;
+    this.#spentBytes += bytes;
+    return true;
   }
 
   async #read(position: number, length: number): Promise<Buffer> {
     const bytes = Buffer.allocUnsafe(Math.min(length, Math.max(this.#segment.sizeInBytes - position, 0)));
-    return bytes.subarray(0, await this.#segment.readInto(bytes, position));
+    return bytes.length === 0 ? bytes : bytes.subarray(0, await this.#segment.readInto(bytes, position));
   }
 }
