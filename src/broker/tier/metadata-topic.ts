@@ -24,6 +24,7 @@ import {
   metadataPartition,
   type RemoteRecord,
   type RemoteSegment,
+  type SegmentId,
   type SegmentState,
 } from './metadata/records.ts';
 import { RemoteMetadata } from './metadata/remote-metadata.ts';
@@ -82,7 +83,7 @@ export class MetadataTopic {
   }
 
   /** The current metadata of a segment. Undefined before its copy has started, and after its deletion. */
-  find(segment: RemoteSegment): RemoteSegment | undefined {
+  find(segment: SegmentId): RemoteSegment | undefined {
     return this.#state.of(segment)?.get(segment.id);
   }
 

@@ -146,7 +146,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
  */
 export interface StoredSegment
   extends Manifest,
-    Pick<SegmentDescription, 'startOffset' | 'endOffset' | 'leaderEpochs' | 'eventTimestampMs'> {
+    Pick<SegmentDescription, 'startOffset' | 'endOffset' | 'leaderEpochs' | 'eventTimestampMs' | 'maxTimestampMs'> {
   readonly sizeBytes: number;
 }
 
@@ -155,12 +155,14 @@ export function describeSegment(bytes: Buffer, where: string): StoredSegment {
   const manifest = parseManifest(bytes, where);
   try {
     const { chunkIndex, remoteLogSegmentMetadata: metadata } = JSON.parse(bytes.toString());
+    const eventTimestampMs = count(Math.floor(metadata.eventTimestampMs));
     return {
       ...manifest,
       sizeBytes: count(chunkIndex.originalFileSize),
       startOffset: count(metadata.startOffset),
       endOffset: count(metadata.endOffset),
-      eventTimestampMs: count(Math.floor(metadata.eventTimestampMs)),
+      eventTimestampMs,
+      maxTimestampMs: Number.isInteger(metadata.maxTimestampMs) ? metadata.maxTimestampMs : eventTimestampMs,
       leaderEpochs: Object.entries(metadata.segmentLeaderEpochs)
         .map(([epoch, offset]) => ({ leaderEpoch: count(Number(epoch)), offset: count(offset) }))
         .sort((a, b) => a.leaderEpoch - b.leaderEpoch),

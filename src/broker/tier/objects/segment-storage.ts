@@ -5,8 +5,11 @@
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import {
+  describeSegment,
+  folderOf,
   formatManifest,
   INDEX_TYPES,
   type IndexType,
@@ -188,6 +191,25 @@ export class SegmentStorage {
     }
     this.#manifests.delete(segment.id);
     return new CorruptObject(this.#store, keyOf(segment, 'log'), fault);
+  }
+
+  /** Lists a partition's complete segments. A manifest is the last object to be uploaded, and the first to be deleted. */
+  async list(partition: TopicIdPartition): Promise<SegmentName[]> {
+    const found: SegmentName[] = [];
+    for await (const { key } of this.#store.list(folderOf(partition), this.#closing.signal)) {
+      const [, offset, id] = /\/(\d{20})-([\w-]{22})\.rsm-manifest$/.exec(key) ?? [];
+      if (id !== undefined) found.push({ ...partition, id, startOffset: Number(offset) });
+    }
+    return found;
+  }
+
+  /** Rebuilds a segment's `copyStarted` metadata from its manifest. */
+  async describe(name: SegmentName): Promise<RemoteSegment> {
+    const key = keyOf(name, 'rsm-manifest');
+    const bytes = await this.#store.read(key, undefined, this.#closing.signal);
+    const { indexes, compressed: _, ...described } = describeSegment(bytes, `${key} in ${this.#store.name}`);
+    const txnIndexEmpty = !indexes.has('transaction');
+    return { ...described, ...name, txnIndexEmpty, brokerId: -1, customMetadata: null, state: 'copyStarted' };
   }
 
   /** Deletes the segment's objects, if they exist, starting with the manifest. */

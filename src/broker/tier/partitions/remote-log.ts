@@ -10,6 +10,7 @@ import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
 import type { ReadSource } from '../remote-reads.ts';
+import { GapSearch } from './gap-search.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
 
@@ -27,6 +28,7 @@ export class RemoteLog implements RemotePart, ReadSource {
   readonly id: TopicIdPartition;
   readonly counts = new TierCounts();
   readonly readEnded: () => void;
+  readonly gaps: GapSearch;
   readonly #ports: TierPorts;
   #failure: (Failure & { readonly lastMs: number }) | undefined;
   #known: { readonly of: readonly unknown[]; readonly lineage: Lineage } | undefined;
@@ -37,6 +39,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.id = { ...partition.topicPartition, topicId: partition.topicId };
     this.#ports = ports;
     this.readEnded = readEnded;
+    this.gaps = new GapSearch(this, ports);
   }
 
   /** All of the partition's remote segments, regardless of their state, sorted by start offset. */
@@ -103,7 +106,11 @@ export class RemoteLog implements RemotePart, ReadSource {
 
   segments(): StoredSegment[] {
     this.#checkLoaded();
-    return [...this.#segmentsFrom(this.partition.log.logStartOffset)];
+    const { name, log } = this.partition;
+    if (this.gaps.isDue(log.logStartOffset)) {
+      throw new KafkaError('REPLICA_NOT_AVAILABLE', `the remote metadata of ${name} may be incomplete`);
+    }
+    return [...this.#segmentsFrom(log.logStartOffset)];
   }
 
   /** Yields the remote segments from `offset` up to the local log start offset. */
@@ -130,6 +137,13 @@ export class RemoteLog implements RemotePart, ReadSource {
     const hole = this.partition.log.holes.ahead(from);
     if (hole !== undefined && hole.from <= from && this.copiedUntil(from) === from) {
       throw lostIn(this.partition.name, hole);
+    }
+    if (this.gaps.isDue(from)) {
+      await this.#noteFailure(this.gaps.search(from)).catch((cause) => {
+        if (cause instanceof KafkaError) throw cause;
+        const message = `remote storage cannot be searched for old records of ${this.partition.name}: ${cause.message}`;
+        throw new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
+      });
     }
     this.#checkStored(from);
     this.counts.fetchRequests++;

@@ -128,6 +128,7 @@ export class TieredPartition {
     const partition = this.#partition;
     // Wait for any truncation in progress to finish, because a truncation can change the log's leader epochs.
     await partition.log.settled();
+    await this.remote.gaps.search(partition.log.logStartOffset);
     signal.throwIfAborted();
     const start = retainedFrom(this.remote, this.#ports.expiryClock.now());
     if (start > partition.log.logStartOffset) partition.moveLogStart(start, 'remote retention');
@@ -163,6 +164,7 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   // The earliest remote segment may start after the log start offset. This happens if a previous leader deleted
   // records, or if the broker crashed before it checkpointed the log start offset. A hole must not be mistaken for that.
   // Nor must a segment that does not match the log, because the leader epoch checkpoint may be corrupt.
+  // `GapSearch` has ruled out that only a segment's metadata is missing.
   const first = remote.all.find(({ state, endOffset }) => state === 'copyFinished' && endOffset >= log.logStartOffset);
   const available = Math.min(first?.startOffset ?? log.localStartOffset, log.localStartOffset);
   let start = Math.max(log.logStartOffset, Math.min(available, log.damagedFrom ?? available));
