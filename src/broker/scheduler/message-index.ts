@@ -1,10 +1,10 @@
 /**
  * An index of scheduled messages by ID and, within each target partition, by due time. To save memory, it stores no
- * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 53 bytes
- * in total.
+ * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 56 bytes
+ * in total. The slots have no gaps, so the arrays shrink as messages are deleted. A deletion moves another message to
+ * the freed slot, so slot numbers must not leave this file.
  */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { Heap } from '../../common/collections/heap.ts';
 
 export interface IndexEntry {
   /** The position of the message's record in the scheduler's log. */
@@ -20,21 +20,13 @@ const PAGE_BITS = 10;
 const PAGE_MASK = 2 ** PAGE_BITS - 1;
 const NONE = -1;
 const MIN_BUCKETS = 63;
-/** The fraction of a heap that may be deleted slots. One lookup may have to remove all of them, one by one. */
-const MAX_DELETED_PART = 1 / 16;
 
-/**
- * The state of a message. It is STORED until its transaction commits, and then QUEUED for delivery. A DELETED message
- * is removed from its heap lazily.
- */
-const State = { STORED: 0, QUEUED: 1, DELETED: 2 } as const;
+/** An array that grows and shrinks one page at a time, so that it never has to copy its contents. */
+export class Column {
+  readonly #pages: (Float64Array | Int32Array)[] = [];
+  readonly #Page: Float64ArrayConstructor | Int32ArrayConstructor;
 
-/** An array that grows one page at a time, so that it never has to copy its contents or double its allocation. */
-class Column {
-  readonly #pages: (Float64Array | Int32Array | Uint8Array)[] = [];
-  readonly #Page: Float64ArrayConstructor | Int32ArrayConstructor | Uint8ArrayConstructor;
-
-  constructor(Page: Float64ArrayConstructor | Int32ArrayConstructor | Uint8ArrayConstructor) {
+  constructor(Page: Float64ArrayConstructor | Int32ArrayConstructor) {
     this.#Page = Page;
   }
 
@@ -47,15 +39,60 @@ class Column {
     this.#pages[slot >> PAGE_BITS]![slot & PAGE_MASK] = value;
   }
 
-  /** Frees all pages but the first. */
-  shrink(): void {
-    this.#pages.splice(1);
+  /** Frees the pages after the first `length` values, except for a spare one that prevents repeated allocations. */
+  shrink(length: number): void {
+    while (this.#pages.length > (length >> PAGE_BITS) + 2) this.#pages.pop();
   }
 }
 
-interface DueQueue {
-  readonly slots: Heap<number>;
-  deleted: number;
+/** A binary min-heap of slots. Unlike `Heap`, it records their positions, so that any slot can be removed or replaced. */
+class DueQueue {
+  readonly #slots: number[] = [];
+  readonly #positions: Column;
+  readonly #isBefore: (one: number, other: number) => boolean;
+
+  constructor(positions: Column, isBefore: (one: number, other: number) => boolean) {
+    this.#positions = positions;
+    this.#isBefore = isBefore;
+  }
+
+  get first(): number | undefined {
+    return this.#slots[0];
+  }
+
+  add(slot: number): void {
+    this.#sift(slot, this.#slots.length);
+  }
+
+  remove(slot: number): void {
+    const last = this.#slots.at(-1)!;
+    // In optimized code, `pop` never frees the array's unused capacity.
+    this.#slots.length--;
+    if (last !== slot) this.#sift(last, this.#positions.get(slot));
+  }
+
+  /** Stores `slot` at a position, without checking the order. */
+  place(slot: number, position: number): void {
+    this.#slots[position] = slot;
+    this.#positions.set(slot, position);
+  }
+
+  /** Inserts `slot` at a vacant position, and moves it up or down until the heap is in order. */
+  #sift(slot: number, vacant: number): void {
+    const slots = this.#slots;
+    let at = vacant;
+    for (let above = (at - 1) >> 1; at > 0 && this.#isBefore(slot, slots[above]!); above = (at - 1) >> 1) {
+      this.place(slots[above]!, at);
+      at = above;
+    }
+    for (let below = 2 * at + 1; at >= vacant && below < slots.length; below = 2 * at + 1) {
+      if (below + 1 < slots.length && this.#isBefore(slots[below + 1]!, slots[below]!)) below++;
+      if (!this.#isBefore(slots[below]!, slot)) break;
+      this.place(slots[below]!, at);
+      at = below;
+    }
+    this.place(slot, at);
+  }
 }
 
 export class MessageIndex {
@@ -65,24 +102,33 @@ export class MessageIndex {
   readonly #targets = new Column(Int32Array);
   readonly #accounts = new Column(Int32Array);
   readonly #bytes = new Column(Int32Array);
-  readonly #states = new Column(Uint8Array);
-  /** The next slot in the same hash bucket, or in the free list. */
+  /** The position in the target's `DueQueue`, or NONE until the message's transaction commits. */
+  readonly #positions = new Column(Int32Array);
+  /** The next slot in the same hash bucket. */
   readonly #next = new Column(Int32Array);
+  readonly #columns = [
+    this.#ids,
+    this.#offsets,
+    this.#dueMs,
+    this.#targets,
+    this.#accounts,
+    this.#bytes,
+    this.#positions,
+    this.#next,
+  ];
   readonly #queues = new Map<number, DueQueue>();
   /**
-   * The first slot of each hash bucket. The table grows one bucket at a time (linear hashing), because rehashing a
-   * million messages at once would block the event loop for half a second.
+   * The first slot of each hash bucket. The table grows and shrinks one bucket at a time (linear hashing), because
+   * rehashing a million messages at once would block the event loop for half a second.
    */
   readonly #buckets = new Column(Int32Array);
   #bucketCount = MIN_BUCKETS;
   /** The number of buckets when the current round of splits began. */
   #roundSize = MIN_BUCKETS;
-  #firstFree = NONE;
-  #slotCount = 0;
   #size = 0;
 
   constructor() {
-    this.#clear();
+    for (let bucket = 0; bucket < MIN_BUCKETS; bucket++) this.#buckets.set(bucket, NONE);
   }
 
   get size(): number {
@@ -103,25 +149,22 @@ export class MessageIndex {
 
   /** Adds a message that cannot become due until `enqueue` is called. */
   add(id: number, { offset, dueMs, target, account, bytes }: IndexEntry): void {
-    if (this.#size++ === this.#bucketCount) this.#split();
-    const slot = this.#firstFree === NONE ? this.#slotCount++ : this.#firstFree;
-    if (slot === this.#firstFree) this.#firstFree = this.#next.get(slot);
+    const slot = this.#size++;
+    if (slot === this.#bucketCount) this.#split();
     this.#ids.set(slot, id);
     this.#offsets.set(slot, offset);
     this.#dueMs.set(slot, dueMs);
     this.#targets.set(slot, target);
     this.#accounts.set(slot, account);
     this.#bytes.set(slot, bytes);
-    this.#states.set(slot, State.STORED);
+    this.#positions.set(slot, NONE);
     this.#link(slot);
   }
 
   enqueue(id: number): void {
     const slot = this.#find(id);
-    if (slot === NONE || this.#states.get(slot) === State.QUEUED) return;
-    this.#states.set(slot, State.QUEUED);
-    const create = (): DueQueue => ({ slots: new Heap(this.#isBefore), deleted: 0 });
-    getOrInsert(this.#queues, this.#targets.get(slot), create).slots.add(slot);
+    if (slot === NONE || this.#positions.get(slot) !== NONE) return;
+    getOrInsert(this.#queues, this.#targets.get(slot), () => new DueQueue(this.#positions, this.#isBefore)).add(slot);
   }
 
   /** Changes the due time of a queued message. */
@@ -137,14 +180,18 @@ export class MessageIndex {
     const slot = this.#find(id);
     if (slot === NONE) return;
     this.#unlink(slot);
-    if (--this.#size === 0) this.#clear();
-    else if (this.#states.get(slot) === State.STORED) this.#free(slot);
-    else this.#dequeue(slot);
+    const queue = this.#queueOf(slot);
+    queue?.remove(slot);
+    if (queue !== undefined && queue.first === undefined) this.#queues.delete(this.#targets.get(slot));
+    const last = --this.#size;
+    if (slot !== last) this.#move(last, slot);
+    for (const column of this.#columns) column.shrink(this.#size);
+    while (this.#bucketCount > Math.max(MIN_BUCKETS, 2 * this.#size)) this.#merge();
   }
 
   /** Returns the time at which the target's next message is due, or Infinity if it has no queued messages. */
   nextDueMs(target: number): number {
-    const slot = this.#first(this.#queues.get(target));
+    const slot = this.#queues.get(target)?.first;
     return slot === undefined ? Number.POSITIVE_INFINITY : this.#dueMs.get(slot);
   }
 
@@ -154,71 +201,27 @@ export class MessageIndex {
   due(target: number, nowMs: number, max: number): number[] {
     const queue = this.#queues.get(target);
     const found: number[] = [];
-    for (let slot = this.#first(queue); slot !== undefined && found.length < max; slot = this.#first(queue)) {
+    for (let slot = queue?.first; slot !== undefined && found.length < max; slot = queue!.first) {
       if (this.#dueMs.get(slot) > nowMs) break;
-      found.push(queue!.slots.removeFirst()!);
+      queue!.remove(slot);
+      found.push(slot);
     }
-    for (const slot of found) queue!.slots.add(slot);
+    for (const slot of found) queue!.add(slot);
     return found.map((slot) => this.#ids.get(slot));
   }
 
   readonly #isBefore = (one: number, other: number): boolean =>
     (this.#dueMs.get(one) - this.#dueMs.get(other) || this.#offsets.get(one) - this.#offsets.get(other)) < 0;
 
-  #first(queue: DueQueue | undefined): number | undefined {
-    while (queue?.slots.first !== undefined && this.#states.get(queue.slots.first) === State.DELETED) {
-      this.#free(queue.slots.removeFirst()!);
-      queue.deleted--;
-    }
-    return queue?.slots.first;
+  #queueOf(slot: number): DueQueue | undefined {
+    return this.#positions.get(slot) === NONE ? undefined : this.#queues.get(this.#targets.get(slot));
   }
 
-  /**
-   * Marks a slot as deleted. A heap cannot remove an arbitrary entry, so deleted slots stay in the heap until they
-   * reach its top or exceed `MAX_DELETED_PART`.
-   */
-  #dequeue(slot: number): void {
-    const target = this.#targets.get(slot);
-    const queue = this.#queues.get(target)!;
-    this.#states.set(slot, State.DELETED);
-    queue.deleted++;
-    this.#first(queue);
-    if (queue.deleted > MAX_DELETED_PART * queue.slots.size) {
-      queue.deleted = 0;
-      queue.slots.filter((each) => {
-        if (this.#states.get(each) !== State.DELETED) return true;
-        this.#free(each);
-        return false;
-      });
-    }
-    if (queue.slots.size === 0) this.#queues.delete(target);
-  }
-
-  #free(slot: number): void {
-    this.#next.set(slot, this.#firstFree);
-    this.#firstFree = slot;
-  }
-
-  #clear(): void {
-    for (const column of [
-      this.#ids,
-      this.#offsets,
-      this.#dueMs,
-      this.#targets,
-      this.#accounts,
-      this.#bytes,
-      this.#states,
-      this.#next,
-      this.#buckets,
-    ]) {
-      column.shrink();
-    }
-    this.#queues.clear();
-    for (let bucket = 0; bucket < MIN_BUCKETS; bucket++) this.#buckets.set(bucket, NONE);
-    this.#bucketCount = MIN_BUCKETS;
-    this.#roundSize = MIN_BUCKETS;
-    this.#firstFree = NONE;
-    this.#slotCount = 0;
+  #move(from: number, to: number): void {
+    this.#unlink(from);
+    for (const column of this.#columns) column.set(to, column.get(from));
+    this.#link(to);
+    this.#queueOf(to)?.place(to, this.#positions.get(to));
   }
 
   /** Message IDs are random or consecutive, so they need no hash function. */
@@ -252,11 +255,23 @@ export class MessageIndex {
 
   #split(): void {
     const bucket = this.#bucketCount - this.#roundSize;
-    let slot = this.#buckets.get(bucket);
+    const first = this.#buckets.get(bucket);
     this.#buckets.set(bucket, NONE);
     this.#buckets.set(this.#bucketCount++, NONE);
     if (this.#bucketCount === 2 * this.#roundSize) this.#roundSize *= 2;
-    while (slot !== NONE) {
+    this.#relink(first);
+  }
+
+  /** Undoes the last split. */
+  #merge(): void {
+    if (this.#bucketCount === this.#roundSize) this.#roundSize /= 2;
+    this.#relink(this.#buckets.get(--this.#bucketCount));
+    this.#buckets.shrink(this.#bucketCount);
+  }
+
+  /** Moves a chain of slots to the buckets in which they now belong. */
+  #relink(first: number): void {
+    for (let slot = first; slot !== NONE; ) {
       const next = this.#next.get(slot);
       this.#link(slot);
       slot = next;

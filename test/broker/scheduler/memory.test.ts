@@ -2,11 +2,12 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
+import { MessageIndex } from '../../../src/broker/scheduler/message-index.ts';
 import { type SchedulerRecord, schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { SchedulerState } from '../../../src/broker/scheduler/scheduler-state.ts';
 
 const COUNT = 8000;
-/** A message takes about 53 bytes. The rest allows for the differences between Node.js versions. */
+/** A message takes about 56 bytes. The rest allows for the differences between Node.js versions. */
 const MAX_BYTES_PER_MESSAGE = 100;
 const TARGET = { topicId: 'A'.repeat(22), partition: 0 };
 
@@ -28,17 +29,20 @@ function receipts(i: number, owner: string): SchedulerRecord {
   };
 }
 
+function memoryUsage(): NodeJS.MemoryUsage {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  // Array buffers are freed in the background, and the second collection waits for that.
+  collectGarbage();
+  collectGarbage();
+  return process.memoryUsage();
+}
+
 test.each<[string, (i: number) => SchedulerRecord]>([
   ['receipts', (i) => receipts(i, longName(0))],
   ['owners', (i) => message(i, { owner: longName(i) })],
   ['owners of copies', (i) => message(i, { owner: longName(i), originalId: i })],
 ])('%s are charged for their memory', (_, recordOf) => {
-  setFlagsFromString('--expose-gc');
-  const collectGarbage = runInNewContext('gc') as () => void;
-  const usedBytes = (): number => {
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
   const load = (count: number): SchedulerState => {
     const state = new SchedulerState();
     for (let i = 0; i < count; i++) {
@@ -48,8 +52,24 @@ test.each<[string, (i: number) => SchedulerRecord]>([
     return state;
   };
   load(1000);
-  const before = usedBytes();
+  const before = memoryUsage().heapUsed;
   const state = load(COUNT);
-  const bytes = usedBytes() - before;
+  const bytes = memoryUsage().heapUsed - before;
   expect(bytes / state.usage.total.messages).toBeLessThan(MAX_BYTES_PER_MESSAGE);
+});
+
+test('the index returns the memory of deleted messages while others are pending', () => {
+  const [count, keptEvery] = [200_000, 100];
+  const index = new MessageIndex();
+  const before = memoryUsage();
+  for (let id = 0; id < count; id++) {
+    index.add(id, { offset: id, dueMs: id, target: 0, account: 0, bytes: 0 });
+    index.enqueue(id);
+  }
+  for (let id = count - 1; id >= 0; id--) if (id % keptEvery !== 0) index.delete(id);
+  const after = memoryUsage();
+  // At the peak, the smallest array took 800 KB off the heap, and the due queue at least as much on it.
+  expect(after.arrayBuffers - before.arrayBuffers).toBeLessThan(400_000);
+  expect(after.heapUsed - before.heapUsed).toBeLessThan(800_000);
+  expect(index.size).toBe(count / keptEvery);
 });
