@@ -72,6 +72,18 @@ describe('the search for the next valid batch', () => {
     expect(await recover(flipped(flipped(outer(FIRST), 9), 1500), ...LATER)).toEqual(HOLE);
   });
 
+  it.each([
+    ['later batches', LATER, HOLE],
+    ['the end of the file', [], BAD_TAIL],
+    ['preallocated space', [Buffer.alloc(8192)], BAD_TAIL],
+  ])('does not follow a damaged record length into a value that is followed by %s', async (_, rest, expected) => {
+    const bytes = outer(Buffer.alloc(0));
+    // Bit 4 of the second byte of the record's length stands for 1,024 bytes.
+    batch(['never produced'], { baseOffset: 2 }).copy(bytes, bytes.length - 1024);
+    bytes.writeUInt32BE(crc32c(bytes, 21), 17);
+    expect(await recover(flipped(bytes, 62), ...rest)).toEqual(expected);
+  });
+
   it('reads a bounded multiple of a segment that is full of false headers', async () => {
     const header = batch(['x'], { baseOffset: 5 }).subarray(0, 61);
     header.writeInt32BE(30_000, 8);

@@ -301,6 +301,8 @@ class Search {
     const end = isCompressed ? undefined : await this.#endOfRecords(position, readInt32(header, COUNT));
     if (end !== undefined) {
       if (end === declared || (await this.#matches(checksum, position, end))) return end;
+      // A damaged record length can lead into a value, so the declared end comes first.
+      if (this.#isPlausible(batch) && (await this.#isBoundary(declared, batch.nextOffset))) return declared;
       if ((await this.#batchAt(end))?.baseOffset === batch.nextOffset) return end;
     }
     if (this.#isPlausible(batch)) {
@@ -309,6 +311,13 @@ class Search {
     if (batch.sizeInBytes < MIN_BATCH_BYTES) return undefined;
     const isEnd = (await this.#batchAt(declared)) !== undefined || (await this.#matches(checksum, position, declared));
     return isEnd ? declared : undefined;
+  }
+
+  /** Whether the segment's content ends at `position`, or continues there with the batch at `offset`. */
+  async #isBoundary(position: number, offset: number): Promise<boolean> {
+    if ((await this.#batchAt(position))?.baseOffset === offset) return true;
+    const rest = await this.#read(position, BATCH_HEADER_BYTES);
+    return position <= this.#segment.sizeInBytes && rest.every((byte) => byte === 0);
   }
 
   /** Whether a header looks like one that was written here, and not like garbage. */
