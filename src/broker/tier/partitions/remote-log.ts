@@ -139,7 +139,8 @@ export class RemoteLog implements RemotePart, ReadSource {
       throw lostIn(this.partition.name, hole);
     }
     if (this.gaps.isDue(from)) {
-      await this.#noteFailure(this.gaps.search(from)).catch((cause) => {
+      // Search all gaps at once, so that fetches at other offsets do not list the store again.
+      await this.#noteFailure(this.gaps.search(Math.min(from, this.partition.log.logStartOffset))).catch((cause) => {
         if (cause instanceof KafkaError) throw cause;
         const message = `remote storage cannot be searched for old records of ${this.partition.name}: ${cause.message}`;
         throw new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
