@@ -74,6 +74,8 @@ describe('the search for the next valid batch', () => {
 
   it.each([
     ['later batches', LATER, HOLE],
+    ['a gap', LATER.slice(1), { ...HOLE, offsets: [0, 3] }],
+    ['a torn write', [LATER[0]!.subarray(0, 40)], BAD_TAIL],
     ['the end of the file', [], BAD_TAIL],
     ['preallocated space', [Buffer.alloc(8192)], BAD_TAIL],
   ])('does not follow a damaged record length into a value that is followed by %s', async (_, rest, expected) => {

@@ -313,10 +313,11 @@ class Search {
     return isEnd ? declared : undefined;
   }
 
-  /** Whether the segment's content ends at `position`, or continues there with the batch at `offset`. */
+  /** Whether the segment's content ends at `position`, or continues there with a valid batch or the header for `offset`. */
   async #isBoundary(position: number, offset: number): Promise<boolean> {
-    if ((await this.#batchAt(position))?.baseOffset === offset) return true;
+    if ((await this.#batchAt(position)) !== undefined) return true;
     const rest = await this.#read(position, BATCH_HEADER_BYTES);
+    if (rest.length >= LENGTH && readInt64(rest, 0) === offset) return true;
     return position <= this.#segment.sizeInBytes && rest.every((byte) => byte === 0);
   }
 
