@@ -4,6 +4,7 @@
  * `.deleted`, and finally the new one loses its suffix. Startup therefore removes all files of a segment that still has
  * a `.cleaned` file, and moves each complete `.swap` segment into place.
  */
+import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { offsetOfFile } from '../directories/file-names.ts';
 import { isLogFile, isSegmentFile } from '../directories/log-files.ts';
@@ -37,7 +38,8 @@ export async function completeSwap(
   if (whole.length === 0) return true;
   // The manifest will rely on the renames to `.swap`, which a killed broker may not have flushed.
   await fs.syncDirectory(directory);
-  const [from, to] = await listSwaps(storage, whole, manifest);
+  const activeOffset = names.reduce((last, name) => Math.max(last, offsetOfFile(name, '.log') ?? 0), 0);
+  const [from, to] = await listSwaps(storage, whole, activeOffset, manifest);
   for (const name of names) {
     const offset = offsetIn(name);
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
@@ -55,6 +57,7 @@ export async function completeSwap(
 async function listSwaps(
   storage: LogStorage,
   swaps: readonly string[],
+  activeOffset: number,
   manifest: Manifest | undefined,
 ): Promise<[number, number]> {
   let from = Number.POSITIVE_INFINITY;
@@ -71,13 +74,29 @@ async function listSwaps(
       suffix: SWAP,
     });
     from = Math.min(from, baseOffset);
-    const nextOffset = await segment.nextOffset();
+    const nextOffset = await verifiedEnd(segment, activeOffset > baseOffset ? activeOffset : Number.POSITIVE_INFINITY);
     to = Math.max(to, nextOffset);
     await segment.close();
     const aborts = storage.fs.startup.readFile(segment.path('.txnindex'));
     await manifest?.replace(baseOffset, nextOffset, size, new TransactionIndex(aborts ?? undefined).checksum);
   }
   return [from, to];
+}
+
+/**
+ * The offset after the last valid batch that ends by `limit`. The segments below it are about to be removed, so a
+ * corrupt batch must have no say in it.
+ */
+async function verifiedEnd(segment: Segment, limit: number): Promise<number> {
+  let end = segment.baseOffset;
+  try {
+    for await (const located of segment.scan()) {
+      for (const { batch } of located) if (batch.nextOffset <= limit && batch.isValid()) end = batch.nextOffset;
+    }
+  } catch (error) {
+    if (!isCorruption(error)) throw error;
+  }
+  return end;
 }
 
 function isLogSwap(name: string): boolean {

@@ -377,14 +377,6 @@ export class Segment {
     return this.#firstTimestamp;
   }
 
-  /** The offset after the last batch; the base offset for an empty segment. */
-  async nextOffset(): Promise<number> {
-    let nextOffset = this.baseOffset;
-    const position = await this.withIndexes(({ offsets }) => offsets.lastPosition);
-    for await (const located of this.scan(position)) ({ nextOffset } = located.at(-1)!.batch);
-    return nextOffset;
-  }
-
   /** The offset after the last batch that a truncation to `offset` keeps; the base offset if it keeps none. */
   async endBefore(offset: number): Promise<number> {
     let end = this.baseOffset;

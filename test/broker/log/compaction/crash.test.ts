@@ -35,6 +35,26 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
 type Rows = readonly (readonly [number, string])[];
 
 describe('an interrupted compaction', () => {
+  it('does not remove later segments, whichever bit in the header of the new segment’s last batch has flipped', async () => {
+    const segmentAt = (offset: number) => `${DIRECTORY}/${String(offset).padStart(20, '0')}.log`;
+    const batchAt = (baseOffset: number) => batch([String(baseOffset)], { baseOffset });
+    const bytesFrom = (offset: number) => Buffer.concat([batchAt(offset), batchAt(offset + 1)]);
+    for (let bit = 0; bit < 27 * 8; bit++) {
+      const { log, fs, reopen } = await openLog(CONFIG);
+      await log.abandon();
+      for (const offset of [0, 2, 4]) await fs.writeFile(segmentAt(offset), bytesFrom(offset));
+      const swap = bytesFrom(0);
+      const last = swap.subarray(swap.length / 2);
+      last[bit >> 3]! ^= 1 << (bit % 8);
+      await fs.writeFile(`${segmentAt(0)}.swap`, swap);
+      const again = await reopen({ keptWrites: true });
+      // No checksum covers a base offset, so one that moves into a sealed segment looks right (docs/guarantees.md).
+      const intact = last.readBigInt64BE(0) === 3n ? [4, 5] : [2, 3, 4, 5];
+      expect(await readAll(again, intact[0]), `bit ${bit}`).toEqual(intact.map((offset) => [offset, String(offset)]));
+      await again.abandon();
+    }
+  });
+
   it.each([
     ['kill -9', false, 1],
     ['a power failure', true, 2],
