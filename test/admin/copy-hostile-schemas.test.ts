@@ -13,22 +13,81 @@ const record = (key: object, value: object | null) => ({
 const schema = (subject: string, id: number, version = 1) =>
   record({ keytype: 'SCHEMA', subject, version, magic: 1 }, { subject, version, id, schema: '"int"' });
 const context = (name: string, value: object | null = {}, magic = 0) =>
-  record({ keytype: 'CONTEXT', context: name, magic }, value);
+  record({ keytype: 'CONTEXT', tenant: 'default', context: name, magic }, value);
 const highest = (highestIds: object | null) => record({ keytype: 'NOOP', magic: 0 }, highestIds && { highestIds });
+function collected(records: SchemaRecord[]): SchemaRecord[] {
+  const collector = new SchemaCollector('_schemas');
+  for (const [offset, { key, value }] of records.entries())
+    collector.add({ offset, key: Buffer.from(key), value: value === null ? null : Buffer.from(value), headers: [] });
+  return collector.records;
+}
 const select = (source: SchemaRecord[], local: SchemaRecord[], selectsTopic?: SchemaScope['selectsTopic']) =>
-  runToEnd(selectSchemas(source, local, { selectsTopic, isCopy: () => false, copiesMode: true }));
+  runToEnd(selectSchemas(collected(source), collected(local), { selectsTopic, isCopy: () => false, copiesMode: true }));
 const OWN = schema('own', 1);
 
 test.each([
   ['padding', record({ keytype: 'NOOP', n: 1 }, { x: 'x' })],
   ['an unknown type', record({ keytype: 'OTHER', subject: 'a' }, {})],
-  ['an unknown key field', record({ keytype: 'CONFIG', subject: 'a', n: 1 }, {})],
   ['an ID that no message can have', schema('a', 2 ** 31)],
-  ['a version that no request can name', schema('a', 2, 2 ** 31)],
-  ['a schema without a subject', schema(':*:a', 2)],
   ['two subjects', record({ keytype: 'DELETE_SUBJECT', subject: 'a' }, { subject: 'own', version: 1 })],
 ])('a record with %s is skipped and reported', (_, hostile) => {
   expect(select([hostile], [])).toMatchObject({ records: [], notCopied: [expect.stringContaining('1 malformed')] });
+});
+
+const refersTo = (subject: string, length: number) => {
+  const value = { id: 2, schema: '"int"', references: Array(length).fill({ name: 'b', subject: 'b-key', version: 1 }) };
+  return { key: schema(subject, 2).key, value: JSON.stringify(value) };
+};
+
+test.each([
+  ['a version that no request can name', schema('a', 2, 2 ** 31), 'a'],
+  ['no subject', schema(':*:a', 2), ':*:a'],
+  ['too many references', refersTo('a', 1001), 'a'],
+  ['an oversized key', schema('a'.repeat(20_000), 2), 'a'.repeat(255)],
+  ["a version that would be an own subject's last", schema('own', 2, 2 ** 31 - 1), 'own'],
+])('a schema with %s is an omission until it is deleted, and only its ID is copied', (_, lost, name) => {
+  const { records, omission } = select([lost], [OWN]);
+  expect(omission).toContain(`schemas of ${name} cannot be copied`);
+  expect(records).toEqual([highest({ [name === ':*:a' ? '*' : '.']: 2 })]);
+  expect(select([lost, { ...lost, value: null }], [OWN]).omission).toBeUndefined();
+});
+
+test('a refused schema of another topic is an omission only if a selected schema refers to it', () => {
+  const lost = schema('b-key', 3, 2 ** 31);
+  expect(select([lost], [], () => false).omission).toBeUndefined();
+  expect(select([lost, refersTo('a', 1)], [], () => false).omission).toContain('of b-key');
+});
+
+test("Redpanda's and Karapace's records are copied as Samsa would write them", () => {
+  const at = (seq: number, { key, value }: SchemaRecord) => ({
+    key: JSON.stringify({ ...JSON.parse(key), seq, node: 0 }),
+    value,
+  });
+  const level = (n: number) => record({ keytype: 'CONFIG', subject: 'a', magic: 0 }, { compatibilityLevel: `L${n}` });
+  const deletion = (value: object) => record({ keytype: 'DELETE_SUBJECT', subject: 'a', magic: 0 }, value);
+  const levels = Array.from({ length: 10 }, (_, n) => level(n));
+  const gone = { ...schema('b', 2), value: null };
+  const source = [
+    at(0, schema('a', 1)),
+    // This writer lost the race for offset 0.
+    at(0, schema('b', 1)),
+    at(2, schema('b', 2)),
+    at(2, gone),
+    at(4, deletion({ subject: 'a' })),
+    ...levels.map((each, n) => at(5 + n, each)),
+    // This record was copied from another topic, where it had its offset.
+    at(99, schema('c', 3)),
+    { ...schema('d', 4), key: '{"subject":"d","version":1,"magic":1,"keytype":"SCHEMA"}' },
+  ];
+  const [first, last] = [
+    [schema('a', 1), schema('b', 2), gone],
+    [schema('c', 3), schema('d', 4)],
+  ];
+  expect(select(source, [])).toMatchObject({
+    records: [...first, deletion({ subject: 'a', version: 1 }), ...levels, ...last],
+    notCopied: [],
+    omission: undefined,
+  });
 });
 
 test('a whole registry is copied with every record type, including its highest possible ID', () => {
@@ -36,7 +95,7 @@ test('a whole registry is copied with every record type, including its highest p
     highest({ '.': 9, '.gone': 4 }),
     context('.x'),
     schema(':.x:a', 2 ** 31 - 1),
-    record({ keytype: 'CONFIG', subject: null, magic: 0 }, { compatibilityLevel: 'FULL' }),
+    record({ keytype: 'CONFIG', magic: 0 }, { compatibilityLevel: 'FULL' }),
     record({ keytype: 'MODE', subject: ':.x:', magic: 0 }, { subject: ':.x:', mode: 'IMPORT' }),
     record({ keytype: 'DELETE_SUBJECT', subject: 'b', magic: 0 }, { subject: 'b', version: 1 }),
     record({ keytype: 'CLEAR_SUBJECT', subject: 'b', magic: 0 }, { subject: 'b' }),
@@ -58,13 +117,16 @@ test("a source cannot remove an own subject's context or alias, or use up its ve
   const alias = (value: object | null, magic: number) => record({ keytype: 'CONFIG', subject: 'name', magic }, value);
   const local = [OWN, context('.x'), schema(':.x:a', 1), alias({ alias: 'own' }, 0), context('.x', {}, 1)];
   const source = [context('.x', {}, 1), context('.x', null, 1), alias({}, 1), schema('own', 2, 2 ** 31 - 1)];
-  expect(select(source, local).records).toEqual([]);
+  expect(select(source, local).records).toEqual([highest({ '.': 2 })]);
 });
 
 test("a source cannot make this cluster's deletions too large to write", () => {
   const { key, value } = schema('own', 2, 2);
-  const spellings = Array.from({ length: 100 }, (_, at) => ({ key: key + ' '.repeat(at), value }));
-  expect(select(spellings, [OWN]).records).toHaveLength(8);
+  const spellings = Array.from({ length: 100 }, (_, at) => ({
+    key: JSON.stringify({ ...JSON.parse(key), tenant: 'x'.repeat(15_000 + at) }),
+    value,
+  }));
+  expect(new Set(select(spellings, [OWN]).records.map((each) => each.key))).toEqual(new Set([key]));
   const inContexts = (count: number, chars: number) =>
     Array.from({ length: count }, (_, at) => schema(`:.${String(at).padEnd(chars, 'x')}:a`, 1));
   const long = inContexts(60, 10_000);
@@ -74,8 +136,8 @@ test("a source cannot make this cluster's deletions too large to write", () => {
 
 test('a key that is not UTF-8 is recognized after it was copied', () => {
   const collector = new SchemaCollector('_schemas');
-  collector.add({ key: Buffer.alloc(6000, 0xff), value: null, headers: [] });
-  collector.add({ key: Buffer.from(collector.records[0]!.key), value: null, headers: [] });
+  collector.add({ offset: 0, key: Buffer.alloc(6000, 0xff), value: null, headers: [] });
+  collector.add({ offset: 1, key: Buffer.from(collector.records[0]!.key), value: null, headers: [] });
   expect(collector.records).toHaveLength(2);
 });
 

@@ -184,36 +184,42 @@ describe('with three nodes', () => {
     expect(await world.read('copy')).toEqual(['0:a']);
   });
 
-  it('records that were replaced after an unclean election are included in the next backup', async () => {
-    const world = await Backups.start([1, 2, 3]);
-    await world.deleteTopic('orders');
-    const configs = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
-    await world.finish(ensureTopic(world.client, { name: 'orders', numPartitions: 1, replicationFactor: 2, configs }));
-    await world.produce('a');
-    const leader = world.leaderOf('orders');
-    const { replicas } = imageOf(world.nodes[0]!).topicsByName.get('orders')!.partitions.get(0)!;
-    const follower = world.nodes.find(({ id, machine }) => replicas.includes(id) && machine !== leader)!.machine;
-    follower.kill();
-    await world.run(15_000);
-    await world.produce('lost');
-    const first = await world.backUp();
-    leader.kill();
-    world.start(follower);
-    await world.run(30_000);
-    await world.produce('b', 'c');
-    expect((await world.backUp()).warnings).toEqual([expect.stringContaining('orders-0 has lost records')]);
-    await world.restore({ renames: renamed('new'), replicationFactor: 1 });
-    await world.restore({ renames: renamed('old'), replicationFactor: 1, backupId: first.id! });
-    expect([await world.read('old'), await world.read('new')]).toEqual([
-      ['0:a', '1:lost'],
-      ['0:a', '1:b', '2:c'],
-    ]);
-    await world.backUp();
-    for (const keep of [1, 2]) {
-      const { warnings } = await world.finish(prune(world.bucket, { signal, keep, dryRun: true }));
-      expect(warnings).toEqual([`backup ${first.id} has the last copy of records that orders-0 lost afterwards`]);
-    }
-  });
+  it.each([{}, { 'cleanup.policy': 'compact', 'delete.retention.ms': '1000' }])(
+    'records that were replaced after an unclean election are included in the next backup, with %o',
+    async (more) => {
+      const world = await Backups.start([1, 2, 3]);
+      await world.deleteTopic('orders');
+      const configs = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1', ...more };
+      await world.finish(
+        ensureTopic(world.client, { name: 'orders', numPartitions: 1, replicationFactor: 2, configs }),
+      );
+      const produce = (...values: string[]) => world.produce(...values.map((value) => ({ key: value, value })));
+      await produce('a');
+      const leader = world.leaderOf('orders');
+      const { replicas } = imageOf(world.nodes[0]!).topicsByName.get('orders')!.partitions.get(0)!;
+      const follower = world.nodes.find(({ id, machine }) => replicas.includes(id) && machine !== leader)!.machine;
+      follower.kill();
+      await world.run(15_000);
+      await produce('lost');
+      const first = await world.backUp();
+      leader.kill();
+      world.start(follower);
+      await world.run(30_000);
+      await produce('b', 'c');
+      expect((await world.backUp()).warnings).toEqual([expect.stringContaining('orders-0 has lost records')]);
+      await world.restore({ renames: renamed('new'), replicationFactor: 1 });
+      await world.restore({ renames: renamed('old'), replicationFactor: 1, backupId: first.id! });
+      expect([await world.read('old'), await world.read('new')]).toEqual([
+        ['0:a', '1:lost'],
+        ['0:a', '1:b', '2:c'],
+      ]);
+      await world.backUp();
+      for (const keep of [1, 2]) {
+        const { warnings } = await world.finish(prune(world.bucket, { signal, keep, dryRun: true }));
+        expect(warnings).toEqual([`backup ${first.id} has the last copy of records that orders-0 lost afterwards`]);
+      }
+    },
+  );
 });
 
 describe('between two backups', () => {

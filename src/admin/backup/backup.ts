@@ -1,7 +1,7 @@
 /** Takes an incremental backup of a running cluster (ADR 0095). */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/mirror.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
@@ -20,11 +20,13 @@ import {
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
 import { Account, type AccountResult, deletedBefore } from '../copy/account.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
-import { readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
+import { selectSchemas } from '../copy/schema-selection.ts';
+import { forbiddenTopics, readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import { delayedMessageCount, mayReadScheduler, SCHEDULER_PERMISSIONS } from '../mirror/delayed-messages.ts';
@@ -167,6 +169,8 @@ async function takePass(
   const { ids, previous } = await openArchive(archive, clusterId, warn);
   const previousId = ids.at(-1) ?? null;
   const topics = await selectTopics(cluster, options, omit);
+  for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC]))
+    account.note(`schemas are not backed up, because this user may not describe ${name}`);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
   if (previous !== undefined) await checkNotRebuilt(cluster, store, previous, ids);
   const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
@@ -309,7 +313,13 @@ async function checkSchemas(
   warn: Warn,
 ) {
   for (const topic of topics.filter(({ role }) => role === 'schemas')) {
-    await schemaRecordsIn(partitionOf(archive, topic, 0), signal).catch((failure: Error) => {
+    const check = async () => {
+      const archived = await schemaRecordsIn(partitionOf(archive, topic, 0), signal);
+      const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: true };
+      const { omission } = runToEnd(selectSchemas(archived, [], scope));
+      if (omission !== undefined) record(omission);
+    };
+    await check().catch((failure: Error) => {
       signal.throwIfAborted();
       // An outage of the store says nothing about the backup.
       if (failure instanceof StoreError) return warn(`the archived schemas could not be checked: ${failure.message}`);
@@ -424,11 +434,6 @@ async function checkSelection(cluster: Cluster, previous: Backup, patterns: read
   );
 }
 
-async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Promise<string[]> {
-  const { topics } = await cluster.retrying(() => cluster.metadata(names));
-  return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name!);
-}
-
 async function reportUnselected(cluster: Cluster, names: readonly string[], state: ClusterState, account: Account) {
   const selected = new Set(names);
   const others = new Set((await userTopicNames(cluster)).filter((name) => !selected.has(name)));
@@ -519,8 +524,8 @@ async function findArchivedLogs(
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
     const configs = [job.definition.configs, previousTopics.get(job.topicId)?.configs ?? {}];
-    if (configs.some((each) => mayMissTombstones(each, timeMs - sinceMs))) return false;
-    if (!(await hasDiverged(cluster, job, log))) return true;
+    if (!(await hasDiverged(cluster, job, log)))
+      return !configs.some((each) => mayMissTombstones(each, timeMs - sinceMs));
     warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
     if (log === previousTopics.get(job.topicId)?.partitions[job.partition]) truncated.push(partitionName(job));
     return false;

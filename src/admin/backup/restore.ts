@@ -571,7 +571,7 @@ async function restoreSchemas(
   archived: readonly SchemaRecord[],
   targets: readonly Target[],
   { topics = [], schemasTopic, dryRun }: RestoreOptions,
-  { note }: Account,
+  { note, omit }: Account,
 ): Promise<number> {
   if (archived.length === 0) return 0;
   const names = new Set(targets.map(({ source }) => source.name));
@@ -583,9 +583,10 @@ async function restoreSchemas(
     copiesMode: true,
   };
   const select = (local: readonly SchemaRecord[]) => {
-    const { records, subjects, notCopied } = runToEnd(selectSchemas(archived, local, scope));
+    const { records, subjects, notCopied, omission } = runToEnd(selectSchemas(archived, local, scope));
     for (const subject of subjects) copied.add(subject);
     notCopied.forEach(note);
+    if (omission !== undefined) omit(omission);
     return records;
   };
   return addSchemas(cluster, select, schemasTopic ?? SCHEMAS_TOPIC, { validateOnly: dryRun === true });

@@ -10,10 +10,10 @@ import {
   type SchemaRecord,
 } from '../../client/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
-import { areInConflict } from './schemas.ts';
+import { areInConflict, fieldsOf, shortName } from './schemas.ts';
 
 export interface SchemaScope {
   /** Whether a topic is copied. Undefined if all topics are. */
@@ -36,7 +36,9 @@ export interface SchemaSelection {
   readonly copiedVersions: readonly string[];
   /** The identities of the versions that `records` delete permanently. */
   readonly removedVersions: readonly string[];
-  /** One sentence for each kind of record that is left out. */
+  /** Names the subjects with a schema that the selected topics may need, but that cannot be copied. */
+  readonly omission: string | undefined;
+  /** One sentence for each other kind of record that is left out. */
   readonly notCopied: readonly string[];
 }
 
@@ -60,23 +62,20 @@ interface Entry {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const KEY_FIELDS = ['keytype', 'subject', 'version', 'magic', 'tenant', 'context'];
-/** Registries differ in field order and `magic`. A deletion must write a tombstone for each spelling, in one batch. */
-const MAX_SPELLINGS = 8;
 /** Each permanent deletion writes the highest ID of every context in one record, which must fit in a batch. */
 const MAX_CONTEXTS_BYTES = 512 * 1024;
 /** The bytes that this record needs for a context, in addition to its name. */
 const CONTEXT_BYTES = 12;
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
-/** Yields after each record, because parsing a registry can take seconds. */
+/** Takes the records of two `SchemaCollector`s. Yields after each, because parsing a registry can take seconds. */
 export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
   { selectsTopic, isCopy, isCopiedVersion, copiesMode }: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
   const local = byKey(yield* entriesOf(destination));
-  const entries = yield* allowed(yield* entriesOf(source), local);
+  const entries = (yield* entriesOf(source)).filter(({ isValid }) => isValid);
   const latest = byKey(entries);
   const registered = new Set<string>();
   // Registries serialize the same key differently, so a version is identified by its parsed key.
@@ -114,6 +113,9 @@ export function* selectSchemas(
   for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const [skipped, diverged] = [new Set<string>(), new Set<string>()];
+  const refused = new Set(source);
+  for (const { record } of entries) refused.delete(record);
+  const malformed = refused.size;
   // A name that the source no longer uses stays free for this cluster.
   const inUse = new Set<string | null>();
   for (const [key, { type, subject, version, isLive, context, record }] of latest) {
@@ -138,7 +140,9 @@ export function* selectSchemas(
       // Only add versions to such a subject. A version that conflicts is passed on without its history, so that
       // `addSchemas` reports it instead of taking this cluster's version for an earlier copy.
       // A huge version number would leave none for this cluster's next version.
-      const isWanted = type === 'SCHEMA' && isLive && version < MAX_ID / 2 && !(version <= deletedUpTo.get(subject)!);
+      const isLiveSchema = type === 'SCHEMA' && isLive && !(version <= deletedUpTo.get(subject)!);
+      const isWanted = isLiveSchema && version < MAX_ID / 2;
+      if (isLiveSchema && !isWanted && record.value !== ownVersion?.value) refused.add(record);
       if (!isWanted || ownVersion !== undefined) skip(protectedSubjects, subject);
       if (isWanted && ownVersion !== undefined && areInConflict(record, ownVersion))
         conflicts.push({ key: ownVersion.key, value: record.value });
@@ -161,16 +165,28 @@ export function* selectSchemas(
   const localIds = local.get(HIGHEST_IDS_KEY)?.record;
   const highestIds = highestIdsIn(localIds);
   const knownContexts = new Set([...highestIds.keys(), ...contextsOf(local.values())]);
-  const raised = [...highestIdsIn(latest.get(HIGHEST_IDS_KEY)?.record)].filter(
-    ([context, id]) => selectsContext(context) && id > (highestIds.get(context) ?? 0),
+  const sourceIds = new Map(
+    [...highestIdsIn(latest.get(HIGHEST_IDS_KEY)?.record)].filter(([context]) => selectsContext(context)),
   );
+  const lost = yield* schemasAmong(refused, source);
+  const needed = new Set([...lost.keys()].filter((subject) => isSelected(subject, selectsTopic)));
+  for (const { subject, references } of entries) {
+    if (selected.has(subject!)) for (const each of references) if (lost.has(each)) needed.add(each);
+    yield;
+  }
+  // Reserve their IDs, so that a lookup fails instead of returning a schema that is registered later.
+  for (const subject of needed) {
+    const context = QUALIFIED.exec(subject)?.[1] ?? '.';
+    sourceIds.set(context, Math.max(lost.get(subject)!, sourceIds.get(context) ?? 0));
+    yield;
+  }
+  const raised = [...sourceIds].filter(([context, id]) => id > (highestIds.get(context) ?? 0));
   yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(copied)]);
   // This record is merged instead of copied, so that a source cannot lower or delete this cluster's highest IDs.
   const merged = highestIdsRecord(new Map([...highestIds, ...raised]));
   const reservations = raised.length === 0 ? [] : [localIds ?? [], merged].flat();
-  const malformed = source.length - entries.length;
   const sentences = [
-    [malformed, `the copy skips ${count(malformed, 'malformed or oversized record')} of the schema registry`],
+    [malformed, `the copy skips ${count(malformed, 'malformed, oversized or unknown record')} of the schema registry`],
     [unselected.size, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
     [
       protectedSubjects.size,
@@ -195,34 +211,35 @@ export function* selectSchemas(
       .filter(({ record }) => !latest.get(record.key)!.record.value)
       .map(({ identity }) => identity),
     released: [...released],
+    omission:
+      needed.size === 0
+        ? undefined
+        : `some schemas of ${someOf(new Set([...needed].map(shortName)))} cannot be copied, because they are malformed or exceed the registry's limits, so consumers cannot decode the records that use them`,
     notCopied: sentences.flatMap(([size, sentence]) => (size > 0 ? [sentence] : [])),
   };
 }
 
-/** Returns the valid entries, without those that spell a key in yet another way. */
-function* allowed(entries: readonly Entry[], local: ReadonlyMap<string, Entry>): Generator<undefined, Entry[]> {
-  const spellings = new Map<string, string[]>();
-  const isAdmitted = ({ type, subject, context, version, record: { key } }: Entry): boolean => {
-    const name = textKey(JSON.stringify([type, subject, context, type === 'SCHEMA' ? version : 0]));
-    const known = getOrInsert(spellings, name, () => []);
-    if (known.length < MAX_SPELLINGS && !known.includes(key)) known.push(key);
-    return known.includes(key) || local.has(key);
-  };
-  for (const entry of local.values()) {
-    if (entry.isValid) isAdmitted(entry);
+/** Returns the subjects that still have a schema among the refused records, each with the highest valid ID of those. */
+function* schemasAmong(
+  refused: ReadonlySet<SchemaRecord>,
+  source: readonly SchemaRecord[],
+): Generator<undefined, Map<string, number>> {
+  const ids = new Map<string, number>();
+  if (refused.size === 0) return ids;
+  for (const record of new Map(source.map((each) => [each.key, each])).values()) {
     yield;
+    if (!refused.has(record) || !record.value) continue;
+    const key = fieldsOf(record.key);
+    if (key.keytype !== 'SCHEMA') continue;
+    const subject = typeof key.subject === 'string' ? key.subject.replace(/^:\.:/, '') : '(no subject)';
+    const { id } = fieldsOf(record.value);
+    ids.set(subject, Math.max(isId(id) ? id : 0, ids.get(subject) ?? 0));
   }
-  const result: Entry[] = [];
-  for (const entry of entries) {
-    if (entry.isValid && isAdmitted(entry)) result.push(entry);
-    yield;
-  }
-  return result;
+  return ids;
 }
 
 /** The allow-list of record types, and of the fields that a registry relies on. */
 function isValid({ key: keyText, value: valueText }: SchemaRecord, key: Fields, value: Fields, subject: string | null) {
-  if (!Object.keys(key).every((field) => KEY_FIELDS.includes(field))) return false;
   // Confluent's registry takes the subject of some records from the value.
   if (subject !== null && typeof value.subject === 'string' && subjectOf(value.subject, '.') !== subject) return false;
   const isTombstone = !valueText;

@@ -1,4 +1,5 @@
 /** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
+import { createHash } from 'node:crypto';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Record } from '../../../protocol/records/batch.ts';
@@ -20,21 +21,54 @@ const BATCH_CHARS = 256 * 1024;
 /** A copy holds the records of both registries in memory, and a mirror does so in a broker. */
 const MAX_REGISTRY_BYTES = 64 * 1024 ** 2;
 
-/** Collects a registry's records. Throws MESSAGE_TOO_LARGE if they are too large to copy. */
+const SUBJECT_TYPES: readonly unknown[] = ['SCHEMA', 'CONFIG', 'MODE', 'DELETE_SUBJECT', 'CLEAR_SUBJECT'];
+
+/**
+ * Collects a registry's records in Samsa's format, so that records about the same thing have the same key, whichever
+ * registry wrote them. Throws MESSAGE_TOO_LARGE if they are too large to copy.
+ */
 export class SchemaCollector {
   readonly records: SchemaRecord[] = [];
   readonly #budget: ScanBudget;
+  /** The offsets of the records whose `seq` is their offset. */
+  readonly #sequenced = new Set<string>();
+  readonly #lastVersions = new Map<string, number>();
 
   constructor(topic: string) {
     this.#budget = new ScanBudget(topic, MAX_REGISTRY_BYTES, 'Compact that topic, or skip it with --no-schemas');
   }
 
-  add(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
+  add(record: Pick<Record, 'offset' | 'key' | 'value' | 'headers'>): void {
     this.#budget.spendOnJson(record);
-    const key = record.key?.toString();
-    // The registry ignores longer keys too, because they collide in a map.
-    if (key === undefined || key.length > MAX_KEY_LENGTH) return;
-    this.records.push({ key, value: record.value?.toString() ?? null });
+    const text = record.key?.toString();
+    if (text === undefined) return;
+    const fields = fieldsOf(text);
+    const { keytype, subject, version, seq } = fields;
+    let value = record.value?.toString() ?? null;
+    // Redpanda writes the expected offset in `seq`, and ignores a record that lost the race for it. A different offset
+    // alone does not prove that, because the record may have been copied from another topic.
+    if (value && typeof seq === 'number') {
+      if (seq === record.offset) this.#sequenced.add(String(seq));
+      else if (this.#sequenced.has(String(seq))) return;
+    }
+    const key = canonicalKey(fields) ?? text;
+    if (Math.max(key.length, text.length) > MAX_KEY_LENGTH) {
+      // The registry ignores such keys, because they collide in a map. Without a version, a copy reports the schema.
+      const shortened = {
+        keytype,
+        subject: shortName(subject),
+        digest: createHash('sha256').update(key).digest('base64'),
+      };
+      if (keytype === 'SCHEMA') this.records.push({ key: JSON.stringify(shortened), value });
+      return;
+    }
+    if (value && typeof subject === 'string') {
+      const last = this.#lastVersions.get(subject) ?? 0;
+      if (keytype === 'SCHEMA' && typeof version === 'number') this.#lastVersions.set(subject, Math.max(last, version));
+      // Redpanda deletes all versions of a subject without naming the last one.
+      if (keytype === 'DELETE_SUBJECT' && seq !== undefined) value = JSON.stringify({ subject, version: last });
+    }
+    this.records.push({ key, value });
   }
 
   /**
@@ -56,6 +90,30 @@ export class SchemaCollector {
       yield;
     }
   }
+}
+
+/** The fields of a JSON key or value. Malformed and oversized ones have none. */
+export function fieldsOf(text: string): { readonly [field: string]: unknown } {
+  try {
+    return Object(parseRecordJson(text));
+  } catch {
+    return {};
+  }
+}
+
+/** Names a subject in a message. */
+export function shortName(subject: unknown): string {
+  return typeof subject === 'string' ? subject.slice(0, 255) : '(no subject)';
+}
+
+/** Registries differ in field order and `magic`, and add fields of their own. Undefined for other record types. */
+function canonicalKey({ keytype, subject, version, context }: ReturnType<typeof fieldsOf>): string | undefined {
+  if (keytype === 'CONTEXT' && typeof context === 'string')
+    return JSON.stringify({ keytype, tenant: 'default', context, magic: 0 });
+  if (!SUBJECT_TYPES.includes(keytype)) return undefined;
+  const rest =
+    keytype === 'SCHEMA' ? { version: typeof version === 'number' ? version : null, magic: 1 } : { magic: 0 };
+  return JSON.stringify({ keytype, subject: (typeof subject === 'string' && subject) || undefined, ...rest });
 }
 
 /** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */

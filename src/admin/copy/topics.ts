@@ -121,3 +121,9 @@ function isCopied({ name, value, configSource }: DescribedConfig): boolean {
 export function valuesOf(configs: readonly DescribedConfig[]): Record<string, string> {
   return Object.fromEntries(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
 }
+
+/** The topics that the user may not describe. A broker does not tell whether they exist. */
+export async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Promise<string[]> {
+  const { topics } = await cluster.retrying(() => cluster.metadata(names));
+  return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name!);
+}

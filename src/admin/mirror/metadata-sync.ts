@@ -20,7 +20,7 @@ import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { runInSlices } from '../copy/limits.ts';
 import { type SchemaSelection, selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
-import { readTopics, type TopicDefinition } from '../copy/topics.ts';
+import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
@@ -72,7 +72,9 @@ export class MetadataSync {
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
   /** The result of the last schema sync, which holds for as long as neither registry has new records. */
-  #schemas: { readonly endOffsets: string; readonly subjects: number; readonly notes: readonly string[] } | undefined;
+  #schemas:
+    | ({ readonly endOffsets: string; readonly subjects: number } & Pick<SchemaSelection, 'notCopied' | 'omission'>)
+    | undefined;
 
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
@@ -247,10 +249,14 @@ export class MetadataSync {
     return failure === undefined ? partitions.map((each) => found.get(partitionName(each))!) : undefined;
   }
 
-  async #syncSchemas(topic: string, { notes, copied }: SyncResult): Promise<void> {
+  async #syncSchemas(topic: string, { problems, notes, copied }: SyncResult): Promise<void> {
     const { source, destination, localSchemasTopic, definition } = this.#options;
     const sourceEnd = await endOffsetOf(source, topic);
-    if (sourceEnd === undefined) return;
+    if (sourceEnd === undefined) {
+      for (const name of await forbiddenTopics(source, [topic]))
+        notes.push(`schemas are not copied, because the source's user lacks DESCRIBE on ${name}`);
+      return;
+    }
     const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)}`;
     if (endOffsets !== this.#schemas?.endOffsets) {
       const ledger = this.#ledger;
@@ -272,11 +278,14 @@ export class MetadataSync {
         return selection.records;
       };
       await addSchemas(destination, select, localSchemasTopic);
-      const { subjects, released, removedVersions, notCopied } = selection;
+      const { subjects, released, removedVersions, notCopied, omission } = selection;
       await ledger.remove([...released.map(item), ...removedVersions.map(versionItem)]);
-      this.#schemas = { endOffsets, subjects: subjects.length, notes: notCopied };
+      this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
     }
-    notes.push(...this.#schemas.notes);
+    const { notCopied, omission } = this.#schemas;
+    notes.push(...notCopied);
+    if (omission !== undefined)
+      problems.push(`${omission}. Delete them permanently in the source, or promote with --force`);
     copied.subjects = this.#schemas.subjects;
   }
 }

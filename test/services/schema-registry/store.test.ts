@@ -68,7 +68,12 @@ describe('the _schemas topic', () => {
 
   test('is charged for its JSON values when it is copied', () => {
     const collector = new SchemaCollector('_schemas');
-    const record = { key: Buffer.from('{}'), value: Buffer.from(JSON.stringify(Array(40_000).fill({}))), headers: [] };
+    const record = {
+      offset: 0,
+      key: Buffer.from('{}'),
+      value: Buffer.from(JSON.stringify(Array(40_000).fill({}))),
+      headers: [],
+    };
     expect(() => Array.from({ length: 20 }, () => collector.add(record))).toThrow('more than 64 MiB');
   });
 

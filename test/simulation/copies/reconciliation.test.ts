@@ -13,7 +13,7 @@ import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
-import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -266,9 +266,45 @@ it.each([
   const stored = schema(subject, 1, { references: Array(length).fill({ name: 'b', subject: 'b', version: 1 }) });
   const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: false };
   const { records, notCopied } = runToEnd(selectSchemas([stored], [], scope));
+  const copies = records.filter(({ key }) => key === stored.key);
   const state = new RegistryState();
   state.apply(stored, 0);
-  expect([records.length, state.subjects().length, notCopied.length]).toEqual([kept, kept, 1 - kept]);
+  expect([copies.length, state.subjects().length, notCopied.length]).toEqual([kept, kept, 1 - kept]);
+});
+
+it('a schema that cannot be copied holds up a promotion, and a backup and a restore warn about it', async () => {
+  const { world, old, fresh } = await start();
+  const references = Array(1001).fill({ name: 'b', subject: 'b', version: 1 });
+  await register(world, old, [schema('orders-value', 1, { references })]);
+  const omission = expect.stringContaining('schemas of orders-value cannot be copied');
+  expect((await world.backUp(old)).warnings).toEqual([omission]);
+  // A restore repeats the backup's warning, and adds its own.
+  expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual([omission, omission]);
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  let isPromoted = false;
+  promoteMirror(fresh.cluster, 'old', {}).then(
+    () => {
+      isPromoted = true;
+    },
+    () => {},
+  );
+  await world.run(20_000);
+  expect(isPromoted).toBe(false);
+  expect((await world.promote(fresh, { force: true })).notCopied).toContainEqual(omission);
+});
+
+it('a backup and a promotion report a registry that their user may not see', async () => {
+  const world = new Sites(1);
+  const old = await world.open({ ...AUTHORIZER, 'super.users': 'User:root', 'allow.everyone.if.no.acl.found': 'true' });
+  const fresh = await world.open(AUTHORIZER);
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  await register(world, old, [schema('orders-value', 1)]);
+  await world.finish(addAcls(old.cluster, [mayRead('registry', ResourceType.TOPIC, '_schemas')]));
+  const sentence = expect.stringMatching(/^schemas are not .* _schemas$/);
+  expect((await world.backUp(old)).notCopied).toContainEqual(sentence);
+  await world.mirror(old, fresh);
+  expect((await world.promote(fresh)).notCopied).toContainEqual(sentence);
 });
 
 it("a source cannot delete a copied version that this cluster's own schema refers to, even indirectly", () => {
