@@ -80,6 +80,10 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
   const letters = data?.deadLetters ?? [];
   const next = data?.next ?? undefined;
   const close = (): void => setAsked(undefined);
+  const turnTo = (page: string | undefined): void => {
+    setChecked([]);
+    setAfter(page);
+  };
   const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
     const { count } = await resolveDeadLetters(name, action, ids);
     notify(`${counted(count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
@@ -122,12 +126,12 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
             </OpenButton>
           ))}
         {after !== undefined && (
-          <Button variant="default" onClick={() => setAfter(undefined)}>
+          <Button variant="default" onClick={() => turnTo(undefined)}>
             First page
           </Button>
         )}
         {next !== undefined && (
-          <Button variant="default" onClick={() => setAfter(next)}>
+          <Button variant="default" onClick={() => turnTo(next)}>
             Next page
           </Button>
         )}

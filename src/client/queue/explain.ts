@@ -6,13 +6,22 @@ import type { ClientConfig } from '../client-config.ts';
 /** Converts any thrown value to an `Error`. */
 export function toError(failure: unknown): Error {
   if (typeof failure === 'object' && failure !== null && isErrorLike(failure)) return failure;
-  return new Error(String(failure), { cause: failure });
+  return new Error(textOf(failure), { cause: failure });
 }
 
 /** Formats an error thrown by a handler as the text that is stored in a dead letter. */
 export function errorText(failure: unknown): string {
   const { name, message } = toError(failure);
-  return `${name}: ${message}`;
+  return `${textOf(name)}: ${textOf(message)}`;
+}
+
+/** Like `String`, but also accepts objects that have no conversion, such as `Object.create(null)`. */
+function textOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return '[object Object]';
+  }
 }
 
 /**

@@ -43,7 +43,11 @@ export function toDeadLetter<T>({ message, ...letter }: StoredDeadLetter): DeadL
 }
 
 export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: AbortSignal): QueueMessage<T> {
-  return { ...readable<T>(message), deliveryCount, signal };
+  // The handler gets copies, because the original bytes are written to the retry topic if it fails.
+  const copy = (bytes: Buffer | null) => bytes && Buffer.from(bytes);
+  const headers = message.headers.map(({ key, value }) => ({ key, value: copy(value) }));
+  const own = { ...message, key: copy(message.key), value: copy(message.value), headers };
+  return { ...readable<T>(own), deliveryCount, signal };
 }
 
 function readable<T>(message: Delivery['message']) {

@@ -251,7 +251,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     }
     const error = toError(ending.failure);
     if (this.#safeEmit(() => this.emit('failed', message, error))) return;
-    const sentence = `a handler failed; worker.on('failed', …) gets all such errors: ${error.stack ?? error.message}`;
+    const sentence = `a handler failed; worker.on('failed', …) gets all such errors: ${error.stack ?? errorText(error)}`;
     this.#warn(new Error(sentence, { cause: error }), 'failed');
   }
 

@@ -55,3 +55,34 @@ test('a rejected record from an HTTP stream or WebSocket does not fail other rec
     { offset: 1, error: null },
   ]);
 });
+
+test('a handler that modifies its message does not change the retry', async () => {
+  const jobs = broker.queue('jobs', { retryDelayMs: 1, attempts: 2 });
+  await jobs.send({ key: 'key', value: 'value', headers: { name: 'header' } });
+  const retried = await new Promise((resolve) => {
+    jobs
+      .process(({ key, value, headers, deliveryCount }) => {
+        const buffers = [key, value, headers.name] as Buffer[];
+        if (deliveryCount === 2) return resolve(buffers.map(String));
+        for (const buffer of buffers) buffer.fill('x');
+        throw new Error('failed');
+      })
+      .on('failed', () => {});
+  });
+  expect(retried).toEqual(['key', 'value', 'header']);
+});
+
+test.each([Object.create(null), { name: Symbol('name'), message: Object.create(null) }])(
+  'a thrown value that cannot be converted to text fails the attempt (%#)',
+  async (thrown) => {
+    const jobs = broker.queue('jobs');
+    await jobs.send({ value: 'a' });
+    const event = await new Promise((resolve) => {
+      jobs
+        .process(() => Promise.reject(thrown))
+        .on('failed', () => resolve('failed'))
+        .on('lost', () => resolve('lost'));
+    });
+    expect(event).toBe('failed');
+  },
+);
