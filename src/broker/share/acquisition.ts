@@ -47,7 +47,7 @@ export interface Acquisition {
    * transactions.
    */
   readonly archived: readonly Run[];
-  /** The first offset of a corrupt batch that was due for redelivery. */
+  /** The first offset of a corrupt batch that was due for delivery. */
   readonly corruptOffset: number | undefined;
 }
 
@@ -103,6 +103,7 @@ function mayPrecede({ lastOffset, view }: FoundBatch, offset: number): boolean {
  * the acquisition ends before a corrupt one, because its records would be dropped before the batch can be repaired.
  * @param found one or more batches read from `fetchOffset`. That offset must not be beyond the end of the in-flight
  * window
+ * @param mayBeLastAttempt whether a worker may give up after the first delivery, which is then verified too
  */
 export function acquire(
   window: Window,
@@ -110,6 +111,7 @@ export function acquire(
   demand: Demand,
   settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit' | 'deadLetters'>,
   dueMs: number,
+  mayBeLastAttempt = false,
 ): Acquisition {
   const read = { firstOffset: fetchOffset, lastOffset: found.at(-1)!.lastOffset };
   const deliverable = found.filter(({ isDeliverable }) => isDeliverable);
@@ -120,8 +122,8 @@ export function acquire(
   );
   const { memberId } = demand;
   const chosen = choose(window, read, deliverable, demand, settings.deliveryCountLimit);
-  const repeated = chosen.filter(({ deliveryCount }) => deliveryCount > 0);
-  const corruptOffset = overlapping(repeated, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
+  const verified = chosen.filter(({ deliveryCount }) => mayBeLastAttempt || deliveryCount > 0);
+  const corruptOffset = overlapping(verified, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
   const mustWait = corruptOffset !== undefined && settings.deadLetters === undefined;
   const locked = window.change(mustWait ? before(corruptOffset, chosen) : chosen, (run) => ({
     ...run,

@@ -295,7 +295,8 @@ export class SharePartition {
     this.#planner.learn(found, recordsBytes);
     const settings = this.#fetchSettings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
-    const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs);
+    const mayBeLastAttempt = this.#isRetryTopic || settings.hasOneAttempt;
+    const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs, mayBeLastAttempt);
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#charge();

@@ -104,6 +104,8 @@ export class ShareConsumer {
   readonly #search: LeaderSearch;
   readonly #retries: Retries;
   readonly #leaders = new Map<number, Leader>();
+  /** The errors of the partitions that their leaders have stopped at a corrupt batch, keyed by `partitionKey`. */
+  readonly #corrupt = new Map<string, KafkaError>();
   readonly #started: Promise<void>;
   #resolveStarted = (): void => {};
   /** Whether the first assignment has arrived and the leaders are known. */
@@ -176,6 +178,11 @@ export class ShareConsumer {
   get piggybacks(): boolean {
     const [leader] = this.#leaders.values();
     return this.#leaders.size === 1 && leader!.streak >= BACKLOG_FETCHES;
+  }
+
+  /** CORRUPT_MESSAGE if a partition delivers nothing until a batch is repaired. The other partitions are unaffected. */
+  get corruption(): KafkaError | undefined {
+    return this.#corrupt.values().next().value;
   }
 
   /** Whether messages are already buffered, so that the next `receive` call does not have to fetch. */
@@ -353,13 +360,9 @@ export class ShareConsumer {
       const wanted = receivers.reduce((sum, { max }) => sum + max, 0);
       const maxRecords = Math.min(wanted, this.#options.maxFetchRecords?.() ?? wanted);
       const prefetch = leader.streak >= BACKLOG_FETCHES ? (this.#options.prefetch?.() ?? 0) : 0;
-      const { deliveries, isEmpty, errors } = await session.fetch(
-        leader.partitions,
-        maxRecords,
-        waitMs,
-        piggybacks,
-        prefetch,
-      );
+      const { partitions } = leader;
+      const { deliveries, isEmpty, errors } = await session.fetch(partitions, maxRecords, waitMs, piggybacks, prefetch);
+      if (this.#corrupt.size > 0) for (const each of partitions) this.#corrupt.delete(partitionKey(each));
       leader.hasMessages = !isEmpty;
       leader.streak = isEmpty ? 0 : leader.streak + 1;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
@@ -395,6 +398,7 @@ export class ShareConsumer {
     // The topic may have been recreated, or the group may not have initialized a new partition's state yet.
     if (!this.#isResting) this.#member.hurry();
     if (error instanceof CorruptBatchError) this.#trouble(error);
+    else if (error.error === 'CORRUPT_MESSAGE') this.#corrupt.set(partitionKey(partition), error);
     this.#failed(error, startedMs, FINAL_FOR_PARTITION.includes(error.error));
   }
 
@@ -428,6 +432,10 @@ export class ShareConsumer {
       if (this.#search.topics.length > subscribed) this.#member.hurry();
       if (missing !== undefined) this.#failed(missing, startedMs, false);
       if (!this.#isStarted && this.#member.assignment.size === 0) return;
+      if (this.#corrupt.size > 0) {
+        const existing = new Set([...byLeader.values()].flat().map(partitionKey));
+        for (const key of this.#corrupt.keys()) if (!existing.has(key)) this.#corrupt.delete(key);
+      }
       for (const nodeId of byLeader.keys()) if (!this.#leaders.has(nodeId)) this.#addLeader(nodeId);
       for (const leader of this.#leaders.values()) {
         leader.partitions = byLeader.get(leader.nodeId) ?? [];

@@ -149,3 +149,11 @@ test('a coordinator does not load its state from a corrupt batch', async () => {
   await startTestBroker(settings, directory, lines);
   await eventually(() => expect(lines.join()).toContain('failed to load a coordinator partition'));
 });
+
+test('an HTTP worker gets an error instead of an empty response while a corrupt batch stops its queue', async () => {
+  const { httpUrl } = await corrupted();
+  await eventually(async () => {
+    const response = await fetch(`${httpUrl}/queues/orders/receive?wait=100`, { method: 'POST' });
+    expect(await response.json()).toMatchObject({ error: 'CORRUPT_MESSAGE', detail: expect.stringContaining(ERROR) });
+  });
+});

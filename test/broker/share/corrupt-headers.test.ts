@@ -7,11 +7,12 @@ import { Log } from '../../../src/broker/log/log.ts';
 import { acquire, type FoundBatch, foundBatches } from '../../../src/broker/share/acquisition.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { RecordState, Window } from '../../../src/broker/share/window.ts';
+import { Producer } from '../../../src/client/producer.ts';
 import { bitFlips } from '../../support/bit-flips.ts';
 import { buildLegacy } from '../../support/legacy-messages.ts';
 import { ACCEPT, partitionsOf, RELEASE } from '../../support/share-member.ts';
 import { batch, marker, NOW, produced } from '../log/fixture.ts';
-import { Scene } from './scene.ts';
+import { GROUP, Scene } from './scene.ts';
 
 function at(offset: number, bytes: Buffer): Buffer {
   new BatchView(bytes).setBaseOffset(offset);
@@ -143,3 +144,26 @@ it.each([
   expect(acquire(window, { fetchOffset: 0, found }, demand, settings, 1000).acquired).toHaveLength(1);
   expect(isValid).toHaveBeenCalledTimes(checksums);
 });
+
+it('a corrupt value does not use the only attempt', () =>
+  Scene.of({ group: { 'samsa.retry.attempts': '1' } }, async (scene) => {
+    await scene.produce(1, 1);
+    const { repair } = rot(1);
+    const member = await scene.member();
+    expect(await member.take()).toBe('0-0#1');
+    repair();
+    expect(await member.take()).toBe('1-1#1');
+  }));
+
+it('a corrupt value in the retry topic does not use what may be the last attempt', () =>
+  Scene.of({}, async (scene) => {
+    const topic = `samsa.retry.${GROUP}`;
+    scene.topicId = await scene.createTopic(topic);
+    await scene.initialize(1, 0);
+    await new Producer(scene.client, { acks: -1 }).send(topic, [{ partition: 0, value: 'job' }]);
+    const { repair } = rot(0);
+    const member = await scene.member();
+    expect(partitionsOf(await member.fetch())).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
+    repair();
+    expect(await member.take()).toBe('0-0#1');
+  }));

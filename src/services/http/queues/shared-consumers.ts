@@ -82,7 +82,8 @@ export class SharedConsumers {
 
   /**
    * Like `ShareConsumer.receive`, but also reserves memory for the response. Rejects with BROKER_NOT_AVAILABLE if
-   * memory is exhausted or there are too many consumers.
+   * memory is exhausted or there are too many consumers, and with CORRUPT_MESSAGE if there are no messages while a
+   * corrupt batch stops a partition.
    */
   async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
     const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
@@ -100,6 +101,8 @@ export class SharedConsumers {
       caller.memory.shrink(kept.neededBytes);
       kept.neededBytes = 0;
       const received = await kept.consumer.receive(options);
+      const { corruption } = kept.consumer;
+      if (received.length === 0 && corruption !== undefined) throw corruption;
       const held = holdLocked(received, kept.memory, keptBytes);
       if (held.length === 0 && received.length > 0) throw new NoMemory(LOCKED_ADVICE);
       for (const [at, { message }] of held.entries()) {
