@@ -11,6 +11,11 @@ import type { Field, Message } from './schema/table.ts';
  * for V8 to hash in full.
  */
 export const MAX_NAME_LENGTH = 4096;
+/**
+ * The maximum length of an ID that the broker repeats for each partition or task: a share group's ID, or the process ID
+ * of a streams group member.
+ */
+export const MAX_REPEATED_ID_LENGTH = 255;
 /** The maximum length of an ID that is formed by combining a name with a UUID. */
 const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
 /**

@@ -184,6 +184,24 @@ export function featureRows(corpus) {
         return codes;
       };
     }),
+    row('queues: long IDs in 100 groups of 200 partitions', 'INVALID_REQUEST', async (target, topic) => {
+      await target.request('CreatePartitions', 3, {
+        topics: [{ name: topic, count: 200, assignments: null }],
+        timeoutMs: 30_000,
+      });
+      // The longest IDs that a request may have, and the longest that a share group may have.
+      const ids = [4096, 255].flatMap((length) => times(100, (i) => String(i).padStart(length, '漢')));
+      const heartbeat = (groupId) =>
+        framed('ShareGroupHeartbeat', 1, { groupId, memberId: 'm', subscribedTopicNames: [topic] });
+      const groups = ids.map((groupId) => ({ groupId, topics: null }));
+      return async (user) => {
+        const frames = await exchange(target.ports.broker, user, ids.map(heartbeat));
+        await sleep(5000);
+        await exchange(target.ports.broker, user, [framed('DescribeShareGroupOffsets', 1, { groups })]);
+        const response = messageNamed('ShareGroupHeartbeatResponse');
+        return frames.map((frame) => errorName(corpus.decodeResponse(response, 1, frame).errorCode));
+      };
+    }),
     row('delayed messages: 99,000 headers', 'MESSAGE_TOO_LARGE', (target, topic) => {
       const batch = zstd([recordOf({ headers: [...headers, ...Array(99_000).fill({ key: '', value: null })] })]);
       return (user) => produce(target, user, topic, [Array(27).fill(batch)]);

@@ -4,12 +4,15 @@ import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
+import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
 import { deliveriesIn } from '../share/deliveries.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import type { BrokerContext, SharePosition } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
+
+const PARTITIONS_PER_TURN = 1000;
 
 interface Topic {
   readonly topicName: string;
@@ -34,12 +37,20 @@ export const describeShareGroupOffsets = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     if (request.asksLeader && request.groups.length > 1) throw tooManyForLeader();
+    // Pieces count only the partitions that a request lists, so spread those that it selects with null over turns.
+    let started = 0;
+    const waitForTurn = async (partitions: number): Promise<void> => {
+      const turns = Math.floor(started / PARTITIONS_PER_TURN);
+      started += partitions;
+      for (let turn = 0; turn < turns; turn++) await nextTurn(broker.shares.ports.clock);
+    };
     const describeGroup = async ({ groupId, topics }: (typeof request.groups)[number]) => {
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
+        checkShareGroupId(groupId);
         if (request.asksLeader)
           return { groupId, topics: await describeLed(groupId, topics ?? [], request.asksStates, context, broker) };
-        return { groupId, topics: await describe(groupId, topics, context, broker) };
+        return { groupId, topics: await describe(groupId, topics, waitForTurn, context, broker) };
       } catch (failure) {
         const { errorCode, message } = toKafkaError(failure);
         return { groupId, errorCode, errorMessage: message };
@@ -78,12 +89,14 @@ function tooManyForLeader(): KafkaError {
 async function describe(
   groupId: string,
   requested: readonly Topic[] | null,
+  waitForTurn: (partitions: number) => Promise<void>,
   context: RequestContext,
   broker: BrokerContext,
 ) {
   const mayDescribe = ({ topicName }: Topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topicName);
   const allowed = (requested ?? (await topicsWithState(groupId, broker))).filter(mayDescribe);
   const forbidden = requested?.filter((topic) => !mayDescribe(topic)) ?? [];
+  await waitForTurn(allowed.reduce((sum, { partitions }) => sum + partitions.length, 0));
   const all = allowed.flatMap(({ topicName: topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );

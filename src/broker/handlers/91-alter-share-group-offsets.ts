@@ -7,6 +7,7 @@ import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
 import { checkStates } from '../share/deliveries.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -21,6 +22,7 @@ export const alterShareGroupOffsets = handler({
 
   async handle({ groupId, topics }, context, broker) {
     checkShareProtocol(broker);
+    checkShareGroupId(groupId);
     const startOffsets = new Map<string, Map<number, number>>();
     const checked = topics.map(({ topicName, partitions }) => {
       const isAllowed = mayDoToTopic(broker, context, AclOperation.READ, topicName);

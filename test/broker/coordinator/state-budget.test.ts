@@ -312,3 +312,11 @@ describe("a client's usage of the state budget is released", () => {
     expect(pool.used).toBe(0);
   });
 });
+
+it('a long group ID weighs more, because the record of each offset repeats it', async () => {
+  const { mallory } = await start();
+  const { count, errorCode } = await fill(mallory, commit, 'g'.repeat(4000));
+  expect(errorCode).toBe(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+  expect(count).toBeGreaterThan(0);
+  expect(count).toBeLessThan(5);
+});

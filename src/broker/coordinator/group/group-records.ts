@@ -3,6 +3,7 @@
  * version (int16) and a body. A null value is a tombstone.
  */
 
+import { MAX_REPEATED_ID_LENGTH } from '../../../../protocol/request-limits.ts';
 import {
   groupMetadataKey,
   groupMetadataValue,
@@ -126,9 +127,19 @@ export const GROUP_BYTES = 3000;
  */
 export const SHARE_PARTITION_BYTES = 10_000;
 
+/**
+ * The extra charge for each offset of a group with a long ID. Every offset's record repeats the ID, and deleting or
+ * expiring groups encodes all of those records in one step, so the budget must admit far fewer than memory would hold.
+ */
+export function longIdBytes(groupId: string): number {
+  return 32 * Math.max(0, groupId.length - MAX_REPEATED_ID_LENGTH);
+}
+
 /** Estimates the memory used by state that is derived from a record but not stored in it. */
-function derivedBytes({ kind, value }: GroupRecord): number {
+function derivedBytes({ kind, key, value }: GroupRecord): number {
   switch (kind) {
+    case 'offsetCommit':
+      return longIdBytes(key.group);
     case 'groupMetadata':
     case 'ConsumerGroupMetadata':
     case 'ShareGroupMetadata':

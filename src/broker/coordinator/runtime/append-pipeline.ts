@@ -140,8 +140,18 @@ export class AppendPipeline<R> {
     let maxBatchBytes: number;
     try {
       maxBatchBytes = this.#options.maxBatchBytes();
-      serialized = records.map((record) => this.#options.serde.encode(record));
-      checkSizes(serialized, isDivisible, maxBatchBytes);
+      // Stop at the first record that does not fit: a small request can repeat a long ID in thousands of records.
+      const empty = new CoordinatorBatch(0, 0);
+      let bytes = 0;
+      serialized = records.map((record) => {
+        const encoded = this.#options.serde.encode(record);
+        bytes = (isDivisible ? 0 : bytes) + recordSizeBound(encoded);
+        if (empty.hasRoomFor(bytes, maxBatchBytes)) return encoded;
+        throw new KafkaError(
+          'MESSAGE_TOO_LARGE',
+          `the records exceed the maximum batch size of ${maxBatchBytes} bytes`,
+        );
+      });
     } catch (failure) {
       completion.complete(toKafkaError(failure));
       this.#options.shard.onReverted();
@@ -314,16 +324,6 @@ export class AppendPipeline<R> {
     for (const each of later) failAll(each, laterError);
     this.#options.shard.onReverted();
   }
-}
-
-function checkSizes(records: readonly SerializedRecord[], isDivisible: boolean, maxBatchBytes: number): void {
-  const sizes = records.map(recordSizeBound);
-  const sizeInBytes = isDivisible ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
-  if (new CoordinatorBatch(0, 0).hasRoomFor(sizeInBytes, maxBatchBytes)) return;
-  throw new KafkaError(
-    'MESSAGE_TOO_LARGE',
-    `the records total ${sizeInBytes} bytes, but the maximum batch size is ${maxBatchBytes}`,
-  );
 }
 
 function failAll(batch: CoordinatorBatch, error: KafkaError): void {

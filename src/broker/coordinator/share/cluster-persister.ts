@@ -47,6 +47,8 @@ const MAX_BACKOFF_MS = 200;
 const WATCH_INTERVAL_MS = 250;
 /** The maximum number of calls per request, chosen to keep requests and responses well below their size limits. */
 const MAX_CALLS_PER_REQUEST = 500;
+/** One request can cause a call for each partition of many groups. */
+const MAX_CALLS_PER_TURN = 1000;
 /** A partition can have 12,000 state batches, and a response is decoded in one step. */
 const MAX_READS_PER_REQUEST = 4;
 
@@ -64,8 +66,8 @@ export class ClusterPersister implements Persister {
    * Pending calls by share partition. Summary reads have their own queues, so that they do not delay acknowledgements.
    */
   readonly #queues = new Map<string, Call[]>();
-  /** Calls at the head of their queues, to be sent in the next event loop iteration. */
-  #due: Call[] = [];
+  /** Calls at the head of their queues, to be sent in the next event loop iterations. */
+  readonly #due: Call[] = [];
   #watch: Timer | null = null;
   #isStopping = false;
 
@@ -141,8 +143,8 @@ export class ClusterPersister implements Persister {
   }
 
   #sendDue(): void {
-    const due = this.#due;
-    this.#due = [];
+    const due = this.#due.splice(0, MAX_CALLS_PER_TURN);
+    if (this.#due.length > 0) this.#options.clock.nextTurn(() => this.#sendDue());
     if (!this.#options.image().topicsByName.has(SHARE_GROUP_STATE_TOPIC)) {
       void this.#createStateTopic(due);
       return;

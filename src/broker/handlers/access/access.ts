@@ -9,6 +9,7 @@ import {
 } from '../../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { MAX_REPEATED_ID_LENGTH } from '../../../../protocol/request-limits.ts';
 import { ANONYMOUS, principalName } from '../../../common/security/principal.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { BrokerContext, ControllerContext } from '../context.ts';
@@ -132,7 +133,8 @@ export function checkTransactionalIdAccess(
   transactionalId: string,
 ): void {
   if (isAllowed(broker, context, operation, ResourceType.TRANSACTIONAL_ID, transactionalId)) return;
-  const message = `not authorized to access transactional ID ${transactionalId}`;
+  // Produce repeats the message for each partition.
+  const message = `not authorized to access transactional ID ${transactionalId.slice(0, MAX_REPEATED_ID_LENGTH)}`;
   throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
 }
 

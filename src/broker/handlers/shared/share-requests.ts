@@ -3,6 +3,7 @@
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { type PartitionId, partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
+import { checkShareGroupId } from '../../coordinator/share/coordinator-key.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
@@ -43,6 +44,7 @@ export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerCont
     throw new KafkaError('UNSUPPORTED_VERSION', `share groups are disabled; upgrade the feature ${SHARE_VERSION}`);
   }
   if (groupId === null) throw new KafkaError('INVALID_REQUEST', 'the request has no group ID');
+  checkShareGroupId(groupId);
   if (!memberId || memberId.length > MAX_MEMBER_ID) {
     throw new KafkaError('INVALID_REQUEST', `the member ID must have 1 to ${MAX_MEMBER_ID} characters`);
   }

@@ -85,6 +85,20 @@ describe('coordinator runtime', () => {
     expect(await read('counter5')).toBe(5);
   });
 
+  it('stops encoding the records of an operation once they exceed a batch', async () => {
+    const { runtime } = counters({ maxBatchBytes: 100 });
+    await runtime.elect(0, 0);
+    const first = { name: 'x'.repeat(200), value: 1 };
+    const unread = {
+      value: 1,
+      get name(): string {
+        throw new Error('this record was encoded');
+      },
+    };
+    const write = runtime.write('many', 0, () => ({ records: [first, unread], response: 'done' }));
+    expect(await outcome(write)).toBe('MESSAGE_TOO_LARGE');
+  });
+
   it('rolls back the records of a failed append, and all operations that depend on them', async () => {
     const { runtime, writer, read, shards } = counters();
     await runtime.elect(0, 0);

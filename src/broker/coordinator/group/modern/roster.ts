@@ -48,8 +48,10 @@ export class Roster<M extends ModernMember> {
     if (typeof instanceId === 'string' && this.instances.get(instanceId) === memberId)
       this.instances.delete(instanceId);
     for (const [id, epochs] of [...current.assigned, ...current.revoking]) {
-      const owned = this.owners.get(this.#ownerKey(member, id));
+      const key = this.#ownerKey(member, id);
+      const owned = this.owners.get(key);
       for (const partition of epochs.keys()) if (owned?.get(partition) === memberId) owned.delete(partition);
+      if (owned?.size === 0) this.owners.delete(key);
     }
   }
 }

@@ -3,7 +3,7 @@
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import type { Committer, PartitionCheck } from '../group.ts';
-import { newOffsetCommitValue, type OffsetCommitRecord } from '../group-records.ts';
+import { longIdBytes, newOffsetCommitValue, type OffsetCommitRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { CommitRequest, TransactionalCommitRequest } from '../requests.ts';
 
@@ -60,7 +60,7 @@ function decide(
     const isReplaced = known !== undefined && !isTransactional;
     const bytes = isReplaced
       ? 2 * (metadata.length - Math.max(known.metadata.length, SHORT_METADATA_LENGTH))
-      : heapBytes(record);
+      : heapBytes(record) + longIdBytes(groupId);
     if (bytes > 0) {
       const demand = known === undefined ? 'new' : 'growth';
       if (!state.ledger.admits(addedBytes + bytes, demand)) return 'INVALID_COMMIT_OFFSET_SIZE';

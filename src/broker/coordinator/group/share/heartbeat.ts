@@ -5,6 +5,7 @@ import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
 import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
+import { checkShareGroupId } from '../../share/coordinator-key.ts';
 import type { Assignment, MemberSpec } from '../assignors/assignor.ts';
 import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
@@ -62,6 +63,7 @@ export function checkShareHeartbeat({
 }: ShareHeartbeat): void {
   checkNotEmpty('MemberId', memberId);
   checkNotEmpty('GroupId', groupId);
+  checkShareGroupId(groupId);
   checkNotEmpty('RackId', rackId);
   if (memberEpoch < LEAVE_GROUP_MEMBER_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
   if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH && !subscribedTopicNames?.length) {

@@ -1,5 +1,6 @@
 /** StreamsGroupHeartbeat types and request validation. */
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
+import { MAX_REPEATED_ID_LENGTH } from '../../../../../protocol/request-limits.ts';
 import type {
   streamsGroupHeartbeatRequest,
   streamsGroupHeartbeatResponse,
@@ -50,6 +51,8 @@ export function checkHeartbeat(request: StreamsHeartbeat): void {
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
+  if ((request.processId?.length ?? 0) > MAX_REPEATED_ID_LENGTH)
+    throw invalidRequest(`ProcessId can't be longer than ${MAX_REPEATED_ID_LENGTH} characters.`);
   if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
   else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null)
     throw invalidRequest("InstanceId can't be null.");

@@ -5,6 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { GroupCoordinatorConfig } from '../../../../../src/broker/coordinator/group/config.ts';
+import { type ModernMember, Roster } from '../../../../../src/broker/coordinator/group/modern/roster.ts';
 import { ConsumerFixture } from '../../support/consumer-fixture.ts';
 import { settled } from '../../support/counters.ts';
 import { GROUP } from '../../support/group-fixture.ts';
@@ -137,6 +138,20 @@ describe('tasks', () => {
 });
 
 describe('members', () => {
+  it('cannot have a long process ID, which the key of each standby task would repeat', async () => {
+    const { group } = await start();
+    await group.enter('a', { processId: 'p'.repeat(255) });
+    await expect(group.enter('b', { processId: 'p'.repeat(256) })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
+  });
+
+  it('leave no keys in the roster', () => {
+    const current = { epoch: 1, previousEpoch: 0, assigned: new Map([['0', new Map([[0, 1]])]]), revoking: new Map() };
+    const member = { memberId: 'a', subscription: { clientId: '' }, current } as unknown as ModernMember;
+    const roster = new Roster([member], (_, id) => id);
+    roster.remove(member);
+    expect(roster.owners.size).toBe(0);
+  });
+
   it('are removed if they revoke tasks too slowly or stop heartbeating, even after a failover', async () => {
     const { fixture, group } = await start();
     await group.enter('a', { rebalanceTimeoutMs: 10_000 });
