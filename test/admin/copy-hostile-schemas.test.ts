@@ -42,6 +42,7 @@ const refersTo = (subject: string, length: number) => {
 test.each([
   ['a version that no request can name', schema('a', 2, 2 ** 31), 'a'],
   ['no subject', schema(':*:a', 2), ':*:a'],
+  ['a malformed reference', record(JSON.parse(schema('a', 2).key), { id: 2, schema: '', references: [1] }), 'a'],
   ['too many references', refersTo('a', 1001), 'a'],
   ['an oversized key', schema('a'.repeat(20_000), 2), 'a'.repeat(255)],
   ["a version that would be an own subject's last", schema('own', 2, 2 ** 31 - 1), 'own'],
@@ -79,18 +80,15 @@ test("Redpanda's and Karapace's records are copied as Samsa would write them", (
     at(99, schema('c', 3)),
     { ...schema('d', 4), key: '{"subject":"d","version":1,"magic":1,"keytype":"SCHEMA"}' },
   ];
-  const [first, last] = [
-    [schema('a', 1), schema('b', 2), gone],
-    [schema('c', 3), schema('d', 4)],
-  ];
+  const deleted = record(JSON.parse(schema('a', 1).key), { ...JSON.parse(schema('a', 1).value!), deleted: true });
   expect(select(source, [])).toMatchObject({
-    records: [...first, deletion({ subject: 'a', version: 1 }), ...levels, ...last],
+    records: [deleted, level(9), schema('c', 3), schema('d', 4)],
     notCopied: [],
     omission: undefined,
   });
 });
 
-test('a whole registry is copied with every record type, including its highest possible ID', () => {
+test('the state of a whole registry is copied, including its highest possible ID', () => {
   const source = [
     highest({ '.': 9, '.gone': 4 }),
     context('.x'),
@@ -102,7 +100,7 @@ test('a whole registry is copied with every record type, including its highest p
     context('.gone', null),
   ];
   const noop = record({ keytype: 'NOOP', subject: 'a', magic: 0 }, null);
-  expect(select([...source, noop], [])).toMatchObject({ records: source, notCopied: [] });
+  expect(select([...source, noop], [])).toMatchObject({ records: source.slice(0, 5), notCopied: [] });
 });
 
 test('the highest IDs are only raised, and only for the selected contexts', () => {
@@ -110,7 +108,7 @@ test('the highest IDs are only raised, and only for the selected contexts', () =
   for (const ids of [null, { '.': 1 }, { '.': 2 ** 53 - 1 }])
     expect(select([local, highest(ids)], [local]).records).toEqual([]);
   const { records } = select([context('.other'), highest({ '.': 6, '.other': 3 })], [local], () => true);
-  expect(records).toEqual([local, highest({ '.': 6, '.own': 7 })]);
+  expect(records).toEqual([highest({ '.': 6, '.own': 7 })]);
 });
 
 test("a source cannot remove an own subject's context or alias, or use up its version numbers", () => {

@@ -571,7 +571,7 @@ async function restoreSchemas(
   archived: readonly SchemaRecord[],
   targets: readonly Target[],
   { topics = [], schemasTopic, dryRun }: RestoreOptions,
-  { note, omit }: Account,
+  account: Account,
 ): Promise<number> {
   if (archived.length === 0) return 0;
   const names = new Set(targets.map(({ source }) => source.name));
@@ -579,14 +579,17 @@ async function restoreSchemas(
   const copied = new Set<string>();
   const scope = {
     selectsTopic: topics.length === 0 ? undefined : (topic: string) => names.has(topic),
-    isCopy: (subject: string) => copied.has(subject),
+    isCopy: (identity: string) => copied.has(identity),
     copiesMode: true,
   };
   const select = (local: readonly SchemaRecord[]) => {
-    const { records, subjects, notCopied, omission } = runToEnd(selectSchemas(archived, local, scope));
-    for (const subject of subjects) copied.add(subject);
-    notCopied.forEach(note);
-    if (omission !== undefined) omit(omission);
+    const { records, copies, conflict, notCopied, omission } = runToEnd(selectSchemas(archived, local, scope));
+    if (conflict !== undefined) throw conflict;
+    for (const identity of copies) copied.add(identity);
+    notCopied.forEach(account.note);
+    // The backup's warnings, which a restore repeats, may have the same sentence.
+    if (omission !== undefined && !account.result.warnings.some((each) => each.endsWith(omission)))
+      account.omit(omission);
     return records;
   };
   return addSchemas(cluster, select, schemasTopic ?? SCHEMAS_TOPIC, { validateOnly: dryRun === true });

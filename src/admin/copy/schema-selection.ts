@@ -1,4 +1,7 @@
-/** Chooses the schema registry records that a mirror or restore may apply to another registry (ADR 0132). */
+/**
+ * Chooses the records that a mirror or restore appends to another schema registry (ADR 0132). It compares the states of
+ * the two registries, so the result does not depend on how either got there, or on what compaction has removed.
+ */
 
 import { createHash } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -13,29 +16,28 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
-import { areInConflict, fieldsOf, shortName } from './schemas.ts';
+import { fieldsOf, shortName } from './schemas.ts';
 
 export interface SchemaScope {
   /** Whether a topic is copied. Undefined if all topics are. */
   readonly selectsTopic: ((topic: string) => boolean) | undefined;
-  /** Whether a subject that the destination already has came from this source. */
-  readonly isCopy: (subject: string) => boolean;
-  /** Whether a version came from this source, which may have compacted it away since. */
-  readonly isCopiedVersion?: (identity: string) => boolean;
+  /** Whether an earlier selection had this identity among its `copies`, and none has released it since. */
+  readonly isCopy: (identity: string) => boolean;
   /** Whether the global mode is copied too. A source is often made read-only for a migration. */
   readonly copiesMode: boolean;
 }
 
 export interface SchemaSelection {
+  /** The records to append. After a conflict, they only reserve the source's IDs. */
   readonly records: readonly SchemaRecord[];
   /** The subjects that follow the source completely, including its deletions. */
   readonly subjects: readonly string[];
-  /** The subjects for which `isCopy` must be false once the records are applied. */
+  /** The identities of the versions and settings that follow the source. Store them before appending the records. */
+  readonly copies: readonly string[];
+  /** The identities for which `isCopy` must be false once the records are appended. */
   readonly released: readonly string[];
-  /** The identities of the versions that `subjects` have at the source. */
-  readonly copiedVersions: readonly string[];
-  /** The identities of the versions that `records` delete permanently. */
-  readonly removedVersions: readonly string[];
+  /** Set if a schema ID or a subject's version stands for different schemas in the two registries. */
+  readonly conflict: KafkaError | undefined;
   /** Names the subjects with a schema that the selected topics may need, but that cannot be copied. */
   readonly omission: string | undefined;
   /** One sentence for each other kind of record that is left out. */
@@ -48,9 +50,13 @@ interface Entry {
   /** The subject, or null if the record applies to a whole context or registry. */
   readonly subject: string | null;
   readonly version: number;
-  readonly isLive: boolean;
-  /** Identifies a version with its ID and schema, whether or not it is deleted. */
+  /** Names what the record sets. Unlike the key, it is the same for each spelling of a subject. */
+  readonly slot: string;
+  readonly isDeleted: boolean;
+  /** Identifies a setting with its value, or a version with its ID and schema, whether or not it is deleted. */
   readonly identity: string;
+  /** The ID and a hash of the schema. Undefined for tombstones and other record types. */
+  readonly schema: { readonly id: unknown; readonly content: string } | undefined;
   readonly references: readonly string[];
   /** The subject's context, or the one that a CONTEXT record declares. */
   readonly context: string;
@@ -60,6 +66,7 @@ interface Entry {
   readonly isValid: boolean;
 }
 
+type ContextId = readonly [context: string, id: number];
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Each permanent deletion writes the highest ID of every context in one record, which must fit in a batch. */
@@ -72,121 +79,105 @@ const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
-  { selectsTopic, isCopy, isCopiedVersion, copiesMode }: SchemaScope,
+  { selectsTopic, isCopy, copiesMode }: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
-  const local = byKey(yield* entriesOf(destination));
+  const local = yield* stateOf(yield* entriesOf(destination));
   const entries = (yield* entriesOf(source)).filter(({ isValid }) => isValid);
-  const latest = byKey(entries);
-  const registered = new Set<string>();
-  // Registries serialize the same key differently, so a version is identified by its parsed key.
-  const ownVersions = new Map<string, SchemaRecord>();
-  const known = new Set<string>();
-  /** The keys whose local value is in the source's history. `addSchemas` keeps any other setting. */
-  const shared = new Set<string>();
-  for (const { type, identity, record } of entries) {
-    if (type === 'SCHEMA') known.add(identity);
-    if (record.value === local.get(record.key)?.record.value) shared.add(record.key);
+  const latest = yield* stateOf(entries);
+  const copies = new Set<string>();
+  const registered = new Set<string | null>();
+  for (const { record, identity, schema, subject } of local.values()) {
+    if (record.value && isCopy(identity)) copies.add(identity);
+    else if (schema !== undefined) registered.add(subject);
     yield;
   }
-  const versions = [...local.values()].filter(
-    ({ type, subject, record }) => type === 'SCHEMA' && subject !== null && record.value,
-  );
-  for (const { subject, identity } of versions) {
-    // A version that the source never had was registered here, whoever used the name first.
-    if (!(known.has(identity) || isCopiedVersion?.(identity)) || !isCopy(subject!)) registered.add(subject!);
-    yield;
-  }
+  const versions = [...local.values()].filter(({ schema, subject }) => schema !== undefined && subject !== null);
   const own = yield* withReferences(versions, (subject) => registered.has(subject));
-  const ownContexts = new Set<string>();
-  for (const { subject, version, context, record } of versions) {
-    if (!own.has(subject!)) continue;
-    ownVersions.set(`${version} ${subject}`, record);
-    ownContexts.add(context);
-  }
+  const ownContexts = new Set(versions.filter(({ subject }) => own.has(subject!)).map(({ context }) => context));
   for (const { subject, alias } of local.values()) if (subject !== null && own.has(alias!)) own.add(subject);
-  const conflicts: SchemaRecord[] = [];
-  const selected = yield* withReferences(entries, (subject) => isSelected(subject, selectsTopic));
-  const selectedContexts = new Set(['.']);
-  for (const { subject, context } of entries) if (selected.has(subject!)) selectedContexts.add(context);
-  const selectsContext = (context: string) => selectsTopic === undefined || selectedContexts.has(context);
-  const deletedUpTo = new Map<string | null, number>();
-  for (const { type, subject, version } of entries) if (type === 'DELETE_SUBJECT') deletedUpTo.set(subject, version);
-  const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const [skipped, diverged] = [new Set<string>(), new Set<string>()];
+
+  const selected = yield* withReferences([...latest.values()], (subject) => isSelected(subject, selectsTopic));
   const refused = new Set(source);
   for (const { record } of entries) refused.delete(record);
-  const malformed = refused.size;
-  // A name that the source no longer uses stays free for this cluster.
-  const inUse = new Set<string | null>();
-  for (const [key, { type, subject, version, isLive, context, record }] of latest) {
-    yield;
-    if (type === 'SCHEMA' && record.value) inUse.add(subject);
-    const ownVersion = type === 'SCHEMA' ? ownVersions.get(`${version} ${subject}`) : undefined;
-    const current = ownVersion ?? local.get(key)?.record;
-    const skip = (names: Set<string>, name: string): void => {
-      skipped.add(key);
-      if (record.value !== (current?.value ?? null)) names.add(name);
-    };
-    if (type === 'NOOP' || type === 'CONTEXT') {
-      if (type === 'NOOP' || ownContexts.has(context) || !selectsContext(context)) skipped.add(key);
-      continue;
-    }
-    if (subject === null) {
-      const isAllowed = selectsTopic === undefined && own.size === 0 && (type !== 'MODE' || copiesMode);
-      if (!isAllowed) skip(settings, type === 'MODE' ? 'mode' : 'settings');
-    } else if (!selected.has(subject)) {
-      skip(unselected, subject);
-    } else if (own.has(subject)) {
-      // Only add versions to such a subject. A version that conflicts is passed on without its history, so that
-      // `addSchemas` reports it instead of taking this cluster's version for an earlier copy.
-      // A huge version number would leave none for this cluster's next version.
-      const isLiveSchema = type === 'SCHEMA' && isLive && !(version <= deletedUpTo.get(subject)!);
-      const isWanted = isLiveSchema && version < MAX_ID / 2;
-      if (isLiveSchema && !isWanted && record.value !== ownVersion?.value) refused.add(record);
-      if (!isWanted || ownVersion !== undefined) skip(protectedSubjects, subject);
-      if (isWanted && ownVersion !== undefined && areInConflict(record, ownVersion))
-        conflicts.push({ key: ownVersion.key, value: record.value });
-    }
-    if (type !== 'SCHEMA' && current?.value && !skipped.has(key) && !shared.has(key))
-      diverged.add(subject ?? 'the registry');
-  }
-  const released = new Set<string>();
-  for (const { subject } of [...latest.values(), ...versions]) {
-    if (subject !== null && (own.has(subject) || !inUse.has(subject)) && isCopy(subject)) released.add(subject);
-    yield;
-  }
-  const subjects = new Set([...selected].filter((subject) => inUse.has(subject) && !own.has(subject)));
-  const followed = versions.filter(
-    ({ record: { key }, subject }) => latest.has(key) && !skipped.has(key) && !own.has(subject!),
-  );
-  // `addSchemas` replaces only what it finds in the source's history, so restore what compaction has removed from that.
-  const history = [...followed.filter(({ identity }) => isCopiedVersion?.(identity)), ...entries];
-  const copied = history.filter(({ record }) => !skipped.has(record.key));
-  const localIds = local.get(HIGHEST_IDS_KEY)?.record;
-  const highestIds = highestIdsIn(localIds);
-  const knownContexts = new Set([...highestIds.keys(), ...contextsOf(local.values())]);
-  const sourceIds = new Map(
-    [...highestIdsIn(latest.get(HIGHEST_IDS_KEY)?.record)].filter(([context]) => selectsContext(context)),
-  );
-  const lost = yield* schemasAmong(refused, source);
-  const needed = new Set([...lost.keys()].filter((subject) => isSelected(subject, selectsTopic)));
-  for (const { subject, references } of entries) {
+  const { lost, ids: refusedIds } = yield* schemasAmong(refused, source);
+  const needed = new Set([...lost].filter((subject) => isSelected(subject, selectsTopic)));
+  for (const { subject, references } of latest.values()) {
     if (selected.has(subject!)) for (const each of references) if (lost.has(each)) needed.add(each);
     yield;
   }
-  // Reserve their IDs, so that a lookup fails instead of returning a schema that is registered later.
-  for (const subject of needed) {
-    const context = QUALIFIED.exec(subject)?.[1] ?? '.';
-    sourceIds.set(context, Math.max(lost.get(subject)!, sourceIds.get(context) ?? 0));
+  const selectedContexts = new Set(['.', ...[...selected, ...needed].map(contextOf)]);
+  const selectsContext = (context: string) => selectsTopic === undefined || selectedContexts.has(context);
+
+  const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const [diverged, vanished] = [new Set<string>(), new Set<string>()];
+  const changes: Entry[] = [];
+  let conflict: KafkaError | undefined;
+  const localIds = new Map(versions.map((each) => [idOf(each), each.schema!.content]));
+  for (const [slot, entry] of latest) {
     yield;
+    const { type, subject, version, context, schema, record } = entry;
+    const current = local.get(slot);
+    if (type === 'NOOP' || (record.value || null) === (current?.record.value || null)) continue;
+    const mayReplace = !current?.record.value || copies.has(current.identity);
+    if (type === 'CONTEXT') {
+      if (!mayReplace || ownContexts.has(context) || !selectsContext(context)) continue;
+    } else if (subject === null && (selectsTopic !== undefined || own.size > 0 || (type === 'MODE' && !copiesMode))) {
+      settings.add(type === 'MODE' ? 'mode' : 'settings');
+      continue;
+    } else if (subject !== null && !selected.has(subject)) {
+      unselected.add(subject);
+      continue;
+    } else if (subject !== null && own.has(subject)) {
+      // Such a subject only gets the versions that it lacks. That includes soft-deleted ones, which old messages need.
+      if (schema === undefined || current?.schema !== undefined) {
+        if (schema === undefined || (schema.id === current!.schema!.id && schema.content === current!.schema!.content))
+          protectedSubjects.add(subject);
+        else conflict ??= conflictOver(`version ${version} of subject ${shortName(subject)}`);
+        continue;
+      }
+      // A huge version number would leave none for this cluster's next version.
+      if (version >= MAX_ID / 2) {
+        needed.add(subject);
+        continue;
+      }
+    } else if (!mayReplace) {
+      diverged.add(subject ?? 'the registry');
+      continue;
+    }
+    if (schema !== undefined && (localIds.get(idOf(entry)) ?? schema.content) !== schema.content)
+      conflict ??= conflictOver(`schema ID ${context === '.' ? '' : `:${shortName(context)}:`}${schema.id}`);
+    // Karapace writes an empty value as a tombstone.
+    changes.push({ ...entry, record: { key: (current ?? entry).record.key, value: record.value || null } });
   }
-  const raised = [...sourceIds].filter(([context, id]) => id > (highestIds.get(context) ?? 0));
-  yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(copied)]);
-  // This record is merged instead of copied, so that a source cannot lower or delete this cluster's highest IDs.
-  const merged = highestIdsRecord(new Map([...highestIds, ...raised]));
-  const reservations = raised.length === 0 ? [] : [localIds ?? [], merged].flat();
+  if (conflict !== undefined) changes.length = 0;
+
+  const result = new Map([...local, ...changes.map((each) => [each.slot, each] as const)]);
+  const [following, subjects] = [new Set<string>(), new Set<string>()];
+  for (const [slot, entry] of result) {
+    yield;
+    const { record, subject, identity, schema } = entry;
+    if (!record.value || own.has(subject!) || (entry === local.get(slot) && !copies.has(identity))) continue;
+    following.add(identity);
+    // Nothing is deleted without a tombstone, because a source may also have lost its records by accident.
+    if (!latest.has(slot) && entry.type !== 'CONTEXT') vanished.add(subject ?? 'the registry');
+    else if (schema !== undefined && selected.has(subject!)) subjects.add(subject!);
+  }
+
+  // Reserve every ID that the source has given out, whether or not its schema is copied. A lookup then fails, instead
+  // of returning a schema that is registered here later.
+  const [storedIds, sourceIds] = [highestIdsIn(local), highestIdsIn(latest)];
+  const given = [...sourceIds, ...refusedIds, ...idsOf(entries)].filter(([context]) => selectsContext(context));
+  const reserved = highest([...storedIds, ...idsOf(result.values())]);
+  const raised = [...highest([...given, ...idsOf(versions)])].filter(([name, id]) => id > (reserved.get(name) ?? 0));
+  const knownContexts = new Set([...storedIds.keys(), ...contextsOf(local.values())]);
+  yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(changes)]);
+  const reservation = raised.length === 0 ? [] : [highestIdsRecord(new Map([...storedIds, ...raised]))];
+
   const sentences = [
-    [malformed, `the copy skips ${count(malformed, 'malformed, oversized or unknown record')} of the schema registry`],
+    [
+      refused.size,
+      `the copy skips ${count(refused.size, 'malformed, oversized or unknown record')} of the schema registry`,
+    ],
     [unselected.size, `subjects of topics that are not selected are not copied: ${someOf(unselected)}`],
     [
       protectedSubjects.size,
@@ -196,21 +187,18 @@ export function* selectSchemas(
       settings.size,
       `the schema registry keeps its global ${[...settings].join(' and ')}, because other subjects depend on that`,
     ],
+    [diverged.size, `some settings of ${someOf(diverged)} are not copied, because this cluster has its own`],
     [
-      diverged.size,
-      `some settings or deletions of ${someOf(diverged)} are not copied, because this cluster has a value that the source never had, or has compacted away`,
+      vanished.size,
+      `some versions or settings of ${someOf(vanished)} are kept, although the source has no record of them`,
     ],
   ] as const;
   return {
-    records: [...reservations, ...copied.map(({ record }) => record), ...conflicts],
+    records: [...reservation, ...changes.map(({ record }) => record)],
     subjects: [...subjects],
-    copiedVersions: [...latest.values()]
-      .filter(({ type, subject, record }) => type === 'SCHEMA' && record.value && subjects.has(subject!))
-      .map(({ identity }) => identity),
-    removedVersions: followed
-      .filter(({ record }) => !latest.get(record.key)!.record.value)
-      .map(({ identity }) => identity),
-    released: [...released],
+    copies: [...following],
+    released: [...copies].filter((identity) => !following.has(identity)),
+    conflict,
     omission:
       needed.size === 0
         ? undefined
@@ -219,23 +207,56 @@ export function* selectSchemas(
   };
 }
 
-/** Returns the subjects that still have a schema among the refused records, each with the highest valid ID of those. */
-function* schemasAmong(
-  refused: ReadonlySet<SchemaRecord>,
-  source: readonly SchemaRecord[],
-): Generator<undefined, Map<string, number>> {
-  const ids = new Map<string, number>();
-  if (refused.size === 0) return ids;
-  for (const record of new Map(source.map((each) => [each.key, each])).values()) {
+/**
+ * Returns the last entry of each slot, oldest first. DELETE_SUBJECT and CLEAR_SUBJECT are events, whose effect depends
+ * on their position, so they are folded into the versions before them.
+ */
+function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, Entry>> {
+  const state = new Map<string, Entry>();
+  // These describe the events after the current entry. A scope is a subject, or a context as `:.context:`.
+  const clearedScopes = new Set<string>();
+  const [deletedUpTo, clearedUpTo] = [new Map<string | null, number>(), new Map<string | null, number>()];
+  for (const entry of entries.toReversed()) {
     yield;
-    if (!refused.has(record) || !record.value) continue;
+    const { type, slot, subject, context, version, record } = entry;
+    const isCleared = [subject, `:${context}:`, ':*:'].some((scope) => clearedScopes.has(scope!));
+    if (type === 'CLEAR_SUBJECT') {
+      if (record.value) clearedScopes.add(subject ?? `:${context}:`);
+    } else if (type === 'DELETE_SUBJECT') {
+      for (const upTo of isCleared ? [deletedUpTo, clearedUpTo] : [deletedUpTo])
+        if (record.value) upTo.set(subject, Math.max(version, upTo.get(subject) ?? 0));
+    } else if (state.has(slot)) {
+      // A later record has replaced this one.
+    } else if (entry.schema && ((entry.isDeleted && isCleared) || version <= clearedUpTo.get(subject)!)) {
+      state.set(slot, { ...entry, schema: undefined, references: [], record: { key: record.key, value: null } });
+    } else if (entry.schema && !entry.isDeleted && version <= deletedUpTo.get(subject)!) {
+      const value = JSON.stringify({ ...fieldsOf(record.value!), deleted: true });
+      state.set(slot, { ...entry, record: { key: record.key, value } });
+    } else state.set(slot, entry);
+  }
+  return new Map([...state].reverse());
+}
+
+/** Returns the subjects that still have a schema among the refused records, and all valid IDs in those records. */
+function* schemasAmong(refused: ReadonlySet<SchemaRecord>, source: readonly SchemaRecord[]) {
+  const lost = new Set<string>();
+  const ids: ContextId[] = [];
+  const last = new Map(source.map((each) => [each.key, each]));
+  for (const record of refused) {
+    yield;
     const key = fieldsOf(record.key);
-    if (key.keytype !== 'SCHEMA') continue;
+    if (key.keytype !== 'SCHEMA' || !record.value) continue;
     const subject = typeof key.subject === 'string' ? key.subject.replace(/^:\.:/, '') : '(no subject)';
     const { id } = fieldsOf(record.value);
-    ids.set(subject, Math.max(isId(id) ? id : 0, ids.get(subject) ?? 0));
+    if (isId(id)) ids.push([contextOf(subject), id]);
+    if (last.get(record.key) === record) lost.add(subject);
   }
-  return ids;
+  return { lost, ids };
+}
+
+function conflictOver(what: string): KafkaError {
+  const advice = 'Copy schemas only into a registry that has none of its own, or skip them with --no-schemas';
+  return new KafkaError('INVALID_REQUEST', `${what} stands for a different schema in this cluster. ${advice}`);
 }
 
 /** The allow-list of record types, and of the fields that a registry relies on. */
@@ -246,7 +267,9 @@ function isValid({ key: keyText, value: valueText }: SchemaRecord, key: Fields, 
   switch (key.keytype) {
     case 'SCHEMA':
       return (
-        subject !== null && isId(key.version) && (isTombstone || (isId(value.id) && typeof value.schema === 'string'))
+        subject !== null &&
+        isId(key.version) &&
+        (isTombstone || (isId(value.id) && typeof value.schema === 'string' && areReferences(value.references ?? [])))
       );
     case 'DELETE_SUBJECT':
       return subject !== null && (isTombstone || isId(value.version));
@@ -267,7 +290,29 @@ function isId(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= MAX_ID;
 }
 
-function highestIdsIn(record: SchemaRecord | undefined): Map<string, number> {
+function areReferences(list: unknown): boolean {
+  const isReference = ({ name, subject, version }: Fields) =>
+    typeof name === 'string' && typeof subject === 'string' && Number.isSafeInteger(version);
+  return Array.isArray(list) && list.every((each) => isReference(Object(each)));
+}
+
+/** Each context has its own IDs. */
+function idOf({ schema, context }: Entry): string {
+  return `${isId(schema!.id) ? schema!.id : ''} ${context}`;
+}
+
+function idsOf(entries: Iterable<Entry>): ContextId[] {
+  return [...entries].flatMap(({ context, schema }) => (isId(schema?.id) ? [[context, schema.id] as const] : []));
+}
+
+function highest(ids: readonly ContextId[]): Map<string, number> {
+  const result = new Map<string, number>();
+  for (const [context, id] of ids) result.set(context, Math.max(id, result.get(context) ?? 0));
+  return result;
+}
+
+function highestIdsIn(state: ReadonlyMap<string, Entry>): Map<string, number> {
+  const record = state.get(HIGHEST_IDS_KEY)?.record;
   const { highestIds } = Object(record?.value && parseRecordJson(record.value));
   // `Object.entries` would return each character of a string.
   const entries = typeof highestIds === 'object' ? Object.entries(highestIds ?? {}) : [];
@@ -276,7 +321,7 @@ function highestIdsIn(record: SchemaRecord | undefined): Map<string, number> {
 
 /** The contexts that the records leave in a registry. */
 function contextsOf(entries: Iterable<Entry>): string[] {
-  return [...byKey([...entries]).values()].flatMap(({ type, context, record }) =>
+  return [...entries].flatMap(({ type, context, record }) =>
     type === 'SCHEMA' || (type === 'CONTEXT' && record.value) ? [context] : [],
   );
 }
@@ -329,10 +374,6 @@ function* withReferences(
   return selected;
 }
 
-function byKey(entries: readonly Entry[]): Map<string, Entry> {
-  return new Map(entries.map((entry) => [entry.record.key, entry]));
-}
-
 function* entriesOf(records: readonly SchemaRecord[]): Generator<undefined, Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
@@ -349,21 +390,26 @@ function entryOf(record: SchemaRecord): Entry[] {
     const value = Object(record.value && parseRecordJson(record.value));
     const subject = subjectOf(key.subject, '.');
     const declared = key.keytype === 'CONTEXT' && typeof key.context === 'string' ? key.context : undefined;
-    const context = declared ?? QUALIFIED.exec(typeof key.subject === 'string' ? key.subject : '')?.[1] ?? '.';
+    const context = declared ?? contextOf(typeof key.subject === 'string' ? key.subject : '');
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];
     if (exceedsReferenceLimits(subject ?? '', references)) return [];
+    // Like the registry, skip a value that is nested too deeply to be serialized.
+    JSON.stringify(value);
+    const type = key.keytype;
     const version = Number(key.version ?? value.version);
+    const isVersion = type === 'SCHEMA';
+    const slot = type === 'NOOP' ? record.key : JSON.stringify([type, subject ?? [context], isVersion ? version : 0]);
+    const content = () => hashOf([value.schemaType ?? 'AVRO', value.schema, references]);
     return [
       {
         record,
-        type: key.keytype,
+        type,
         subject,
         version,
-        identity: createHash('sha256')
-          .update(JSON.stringify([subject, version, value.id, value.schema]))
-          .digest('base64'),
-        // Karapace writes an empty value as a tombstone.
-        isLive: Boolean(record.value) && value.deleted !== true,
+        slot,
+        isDeleted: value.deleted === true,
+        identity: hashOf([slot, isVersion ? [value.id, value.schema] : record.value]),
+        schema: isVersion && record.value ? { id: value.id, content: content() } : undefined,
         references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
         context,
         alias: key.keytype === 'CONFIG' ? subjectOf(value.alias, context) : null,
@@ -373,6 +419,14 @@ function entryOf(record: SchemaRecord): Entry[] {
   } catch {
     return [];
   }
+}
+
+function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('base64');
+}
+
+function contextOf(subject: string): string {
+  return QUALIFIED.exec(subject)?.[1] ?? '.';
 }
 
 /** Returns the name under which the registry stores a subject, or null if the text names a whole context. */

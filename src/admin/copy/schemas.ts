@@ -7,7 +7,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { existing, listOffsets } from '../../client/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
-import { MAX_KEY_LENGTH, textKey } from '../../common/collections/safe-keys.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
@@ -122,9 +122,8 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
 }
 
 /**
- * Applies the schema registry records from `select` that this cluster does not have yet, and returns how many were
- * applied. Registry settings that were changed in this cluster are kept. Rejects with INVALID_REQUEST if a schema ID or
- * a subject version refers to a different schema in this cluster, and with MESSAGE_TOO_LARGE if they do not fit.
+ * Appends the records from `select` to this cluster's registry, and returns their number. Rejects with
+ * MESSAGE_TOO_LARGE if they do not fit.
  * @param select chooses the records, given this cluster's. It is called again if those change.
  */
 export function addSchemas(
@@ -137,8 +136,7 @@ export function addSchemas(
   return cluster.retrying(async () => {
     const found = await readTopic(cluster, topic);
     const collector = found?.collector ?? new SchemaCollector(topic);
-    const local = collector.records;
-    const changes = await runInSlices(cluster, missingRecords(await select(local), local));
+    const changes = await select(collector.records);
     await runInSlices(cluster, collector.reserve(changes));
     if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
@@ -168,93 +166,6 @@ async function readTopic(cluster: Cluster, topic: string) {
     offset = nextOffset;
   }
   return { collector, endOffset: offset };
-}
-
-/** Yields after each record that it parses or hashes. */
-function* missingRecords(
-  source: readonly SchemaRecord[],
-  destination: readonly SchemaRecord[],
-): Generator<undefined, SchemaRecord[]> {
-  const local = latestValues(destination);
-  const localIds = new Map<string, string>();
-  for (const [key, value] of local) {
-    const schema = schemaIn({ key, value });
-    if (schema !== undefined) localIds.set(schema.id, schema.content);
-    yield;
-  }
-  const history = new Set<string>();
-  for (const { key, value } of source) {
-    history.add(textKey(`${key}\n${value}`));
-    yield;
-  }
-  const missing: SchemaRecord[] = [];
-  for (const [key, value] of latestValues(source)) {
-    yield;
-    const current = local.get(key) ?? null;
-    if (current === value) continue;
-    // If this cluster's current value appears in the source's history, it came from an earlier copy and may be
-    // overwritten.
-    const isCopy = current === null || history.has(textKey(`${key}\n${current}`));
-    const schema = schemaIn({ key, value });
-    if (schema !== undefined) {
-      const sameVersion = schemaIn({ key, value: current });
-      if (!isCopy && (sameVersion?.id !== schema.id || sameVersion.content !== schema.content)) {
-        throw conflict(`version ${schema.version} of subject ${schema.subject}`);
-      }
-      if ((localIds.get(schema.id) ?? schema.content) !== schema.content) throw conflict(`schema ID ${schema.id}`);
-    }
-    if (isCopy || schema !== undefined) missing.push({ key, value });
-  }
-  return missing;
-}
-
-/**
- * Returns the latest value of each key, ordered by when that value was written. This is what compaction would leave in
- * the topic.
- */
-function latestValues(records: readonly SchemaRecord[]): Map<string, string | null> {
-  const values = new Map<string, string | null>();
-  for (const { key, value } of records) {
-    values.delete(key);
-    values.set(key, value);
-  }
-  return values;
-}
-
-interface Schema {
-  readonly subject: string;
-  readonly version: number;
-  /** The schema ID, prefixed with its registry context, because each context has its own IDs. */
-  readonly id: string;
-  readonly content: string;
-}
-
-/**
- * Parses the schema in a registry record. Returns undefined for tombstones, other record types and malformed records,
- * which schema registries also skip.
- */
-function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
-  try {
-    const { keytype, subject, version } = Object(parseRecordJson(key));
-    if (keytype !== 'SCHEMA' || value === null) return undefined;
-    const { id, schemaType, schema, references } = Object(parseRecordJson(value));
-    const context = /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
-    const content = JSON.stringify([schemaType ?? 'AVRO', schema, references ?? []]);
-    return { subject, version, id: textKey(`${context}${id}`), content };
-  } catch {
-    return undefined;
-  }
-}
-
-/** Whether both records define a schema, and differ in its ID or content. */
-export function areInConflict(one: SchemaRecord, other: SchemaRecord): boolean {
-  const [a, b] = [schemaIn(one), schemaIn(other)];
-  return a !== undefined && b !== undefined && (a.id !== b.id || a.content !== b.content);
-}
-
-function conflict(what: string): KafkaError {
-  const advice = 'Copy schemas only into a registry that has none of its own, or skip them with --no-schemas';
-  return new KafkaError('INVALID_REQUEST', `${what} stands for a different schema in this cluster. ${advice}`);
 }
 
 function* inBatches(records: readonly SchemaRecord[]): Generator<SchemaRecord[]> {

@@ -260,32 +260,33 @@ export class MetadataSync {
     const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)}`;
     if (endOffsets !== this.#schemas?.endOffsets) {
       const ledger = this.#ledger;
-      const item = (subject: string): string => JSON.stringify(['subject', subject]);
+      const item = (identity: string): string => JSON.stringify(['schema', identity]);
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
-      const versionItem = (identity: string): string => JSON.stringify(['version', identity]);
       const scope = {
         selectsTopic: isWhole ? undefined : selectsTopic(definition),
         // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
-        isCopy: (subject: string) => ledger.has(item(subject)),
-        isCopiedVersion: (identity: string) => ledger.has(versionItem(identity)),
+        isCopy: (identity: string) => ledger.has(item(identity)),
         copiesMode: false,
       };
       const records = await readSchemas(source, topic);
       let selection!: SchemaSelection;
       const select = async (local: readonly SchemaRecord[]) => {
         selection = await runInSlices(source, selectSchemas(records, local, scope));
-        await ledger.add([...selection.subjects.map(item), ...selection.copiedVersions.map(versionItem)]);
+        await ledger.add(selection.copies.map(item));
         return selection.records;
       };
       await addSchemas(destination, select, localSchemasTopic);
-      const { subjects, released, removedVersions, notCopied, omission } = selection;
-      await ledger.remove([...released.map(item), ...removedVersions.map(versionItem)]);
+      const { subjects, released, conflict, notCopied, omission } = selection;
+      await ledger.remove(released.map(item));
+      if (conflict !== undefined) throw conflict;
       this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
     }
     const { notCopied, omission } = this.#schemas;
     notes.push(...notCopied);
     if (omission !== undefined)
-      problems.push(`${omission}. Delete them permanently in the source, or promote with --force`);
+      problems.push(
+        `${omission}. Delete them in the source, permanently or with tombstones in ${topic}, or promote with --force`,
+      );
     copied.subjects = this.#schemas.subjects;
   }
 }

@@ -221,14 +221,15 @@ it("a source cannot replace or delete a version of the destination's own subject
   const value = { subject: 'pay-value', version: 1, id: 1, schema: '"int"' };
   const own = { key: JSON.stringify(key), value: JSON.stringify(value) };
   await world.finish(addSchemas(fresh.cluster, () => [own]));
-  const copy = (source: SchemaRecord[]) => {
-    const { records } = runToEnd(
+  const copy = async (source: SchemaRecord[]) => {
+    const { records, conflict } = runToEnd(
       selectSchemas(source, [own], {
         selectsTopic: undefined,
         isCopy: () => false,
         copiesMode: false,
       }),
     );
+    if (conflict !== undefined) throw conflict;
     return world.finish(addSchemas(fresh.cluster, () => records));
   };
   // Karapace writes an empty value as a tombstone.

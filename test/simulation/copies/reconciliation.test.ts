@@ -33,6 +33,21 @@ async function start() {
   return { world, old, fresh };
 }
 
+function softDeleted({ key, value }: SchemaRecord): SchemaRecord {
+  return { key, value: JSON.stringify({ ...JSON.parse(value!), deleted: true }) };
+}
+
+function reservation(id: number): SchemaRecord {
+  return { key: '{"keytype":"NOOP","magic":0}', value: `{"highestIds":{".":${id}}}` };
+}
+
+/** The scope of a mirror that has copied these records. */
+function afterCopying(records: SchemaRecord[]) {
+  const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: false };
+  const { copies } = runToEnd(selectSchemas(records, [], scope));
+  return { ...scope, isCopy: (identity: string) => copies.includes(identity) };
+}
+
 function mayRead(principal: string, resourceType: number = ResourceType.TOPIC, resourceName = 'orders'): Acl {
   const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
   return { ...rule, principal: `User:${principal}`, resourceType, resourceName, patternType: PatternType.LITERAL };
@@ -105,7 +120,8 @@ const record = (key: object, value: object): SchemaRecord => ({
 });
 const schema = (subject: string, id: number, more = {}) =>
   record({ keytype: 'SCHEMA', subject, version: 1, magic: 1 }, { subject, version: 1, id, schema: '"int"', ...more });
-const deletion = (subject: string) => record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, { subject, version: 1 });
+const deletion = (subject: string, version = 1) =>
+  record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, { subject, version });
 const GLOBAL_MODE = record({ keytype: 'MODE', magic: 0 }, { mode: 'READONLY' });
 const GLOBAL_CONFIG = record({ keytype: 'CONFIG', magic: 0 }, { compatibilityLevel: 'NONE' });
 
@@ -138,7 +154,7 @@ it.each(['mirror', 'restore'])(
     const topics = ['orders'];
     await (how === 'mirror' ? world.mirror(old, fresh, { topics }) : world.backUp(old));
     const { notCopied } = await (how === 'mirror' ? world.promote(fresh) : world.restore(fresh, { topics }));
-    expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, ...wanted]);
+    expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, reservation(7), ...wanted]);
     for (const text of ['payroll-value', 'orders-key', 'global']) expect(notCopied.join()).toContain(text);
   },
 );
@@ -153,7 +169,7 @@ it('a mirror of all topics follows deletions of the subjects that it copied, but
   await world.finish(appendAt(old.cluster, { topic: '_schemas', partition: 0 }, 3, [deletion('orders-value')]));
   await world.revive(fresh);
   await world.promote(fresh);
-  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([...copied, deletion('orders-value')]);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([...copied, softDeleted(copied[0]!)]);
 });
 
 it("a subject that the source has deleted permanently does not become the mirror's", () => {
@@ -202,15 +218,22 @@ it('a source cannot delete a subject that this cluster registered under a name t
   // The source has even guessed the schema.
   await world.finish(appendAt(old.cluster, place, 2, [own, deletion('pay-value')]));
   await world.promote(fresh);
-  expect((await world.finish(readSchemas(fresh.cluster))).slice(2)).toEqual([own]);
+  expect((await world.finish(readSchemas(fresh.cluster))).slice(1)).toEqual([
+    reservation(1),
+    { ...first, value: null },
+    own,
+  ]);
 });
 
 it("a subject in the ledger is this cluster's own if it has a version that the source never had", () => {
-  const source = [schema('pay-value', 1), deletion('pay-value')];
-  const scope = { selectsTopic: undefined, isCopy: () => true, copiesMode: false };
-  const applied = (local: SchemaRecord) => runToEnd(selectSchemas(source, [local], scope)).records;
-  expect(applied(schema('pay-value', 1))).toEqual(source);
-  expect(applied(schema('pay-value', 1, { schema: '"long"' }))).toEqual([]);
+  const copied = schema('pay-value', 1);
+  const source = [copied, deletion('pay-value')];
+  const applied = (local: SchemaRecord) => runToEnd(selectSchemas(source, [local], afterCopying([copied])));
+  expect(applied(copied).records).toEqual([softDeleted(copied)]);
+  expect(applied(schema('pay-value', 1, { schema: '"long"' }))).toMatchObject({
+    records: [],
+    conflict: { message: expect.stringContaining('version 1 of subject pay-value') },
+  });
 });
 
 it('a copied subject keeps following a source that has compacted away one of its versions', async () => {
@@ -231,9 +254,9 @@ it('a copied subject keeps following a source that has compacted away one of its
   world.nodes[0]!.broker.replicas.get(place).moveLogStart(1, 'the mirror');
   await world.mirror(old, fresh);
   await world.run(8000);
-  await world.finish(appendAt(old.cluster, place, 4, [deletion('pay-value')]));
+  await world.finish(appendAt(old.cluster, place, 4, [deletion('pay-value', 2)]));
   await world.promote(fresh);
-  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([first, second, ...later, deletion('pay-value')]);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([first, second, ...later, softDeleted(second)]);
 });
 
 it('a source cannot delete a subject that this cluster registers during a sync', async () => {
@@ -248,7 +271,7 @@ it('a source cannot delete a subject that this cluster registers during a sync',
   // Subjects are added to the ledger after they are selected, and before their records are appended.
   const spy = vi.spyOn(Ledger.prototype, 'add').mockImplementation(async function (this: Ledger, items) {
     const all = [...items];
-    if (!isRegistered && all.includes('["subject","orders-value"]'))
+    if (!isRegistered && all.some((item) => item.startsWith('["schema"')))
       isRegistered = await appendAt(fresh.cluster, place, 1, [own]);
     return add.call(this, all);
   });
@@ -278,8 +301,7 @@ it('a schema that cannot be copied holds up a promotion, and a backup and a rest
   await register(world, old, [schema('orders-value', 1, { references })]);
   const omission = expect.stringContaining('schemas of orders-value cannot be copied');
   expect((await world.backUp(old)).warnings).toEqual([omission]);
-  // A restore repeats the backup's warning, and adds its own.
-  expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual([omission, omission]);
+  expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual([omission]);
   await world.mirror(old, fresh);
   await world.run(8000);
   let isPromoted = false;
@@ -312,20 +334,24 @@ it("a source cannot delete a copied version that this cluster's own schema refer
   const [base, common, other] = [schema('base', 1), schema('common', 2, refersTo('base')), schema('other', 3)];
   const copied = [base, common, other];
   const source = [...copied, ...copied.map(({ key }) => ({ key, value: null }))];
-  const scope = { selectsTopic: undefined, isCopy: (subject: string) => subject !== 'local', copiesMode: false };
+  const scope = afterCopying(copied);
   const local = [...copied, schema('local', 4, refersTo('common'))];
   const { records, notCopied } = runToEnd(selectSchemas(source, local, scope));
-  expect(records).toEqual([other, { key: other.key, value: null }]);
+  expect(records).toEqual([{ key: other.key, value: null }]);
   expect(notCopied).toEqual([expect.stringMatching(/own subjects: base, common$/)]);
 });
 
-it('the account names a subject whose setting no longer follows a compacted source', () => {
+it("a copied setting follows a compacted source, and the account names one that is this cluster's own", () => {
   const level = (compatibilityLevel: string) => record({ keytype: 'CONFIG', subject: 'a' }, { compatibilityLevel });
-  const scope = { selectsTopic: undefined, isCopy: () => true, copiesMode: false };
-  const notCopied = (...settings: SchemaRecord[]) =>
-    runToEnd(selectSchemas([schema('a', 1), ...settings], [schema('a', 1), level('FULL')], scope)).notCopied;
-  expect(notCopied(level('FULL'), level('NONE'))).toEqual([]);
-  expect(notCopied(level('NONE'))).toEqual([expect.stringMatching(/settings or deletions of a are not copied/)]);
+  const local = [schema('a', 1), level('FULL')];
+  const select = (source: SchemaRecord[], copied: SchemaRecord[]) =>
+    runToEnd(selectSchemas([schema('a', 1), ...source], local, afterCopying(copied)));
+  expect(select([level('NONE')], local)).toMatchObject({ records: [level('NONE')], notCopied: [] });
+  expect(select([level('FULL'), level('NONE')], [schema('a', 1)])).toMatchObject({
+    records: [],
+    notCopied: [expect.stringMatching(/settings of a are not copied/)],
+  });
+  expect(select([], local)).toMatchObject({ records: [], notCopied: [expect.stringMatching(/of a are kept/)] });
 });
 
 it('an archive cannot delete a subject that this cluster registers while the restore verifies it', async () => {
