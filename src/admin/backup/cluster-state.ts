@@ -34,7 +34,7 @@ export async function readClusterState(
     if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
   }
   return {
-    ...groupsThatFit({ offsets: await readGroupOffsets(cluster, topics), groupConfigs }, MAX_GROUPS_BYTES, warn),
+    ...groupsThatFit({ offsets: await readGroupOffsets(cluster, topics, warn), groupConfigs }, MAX_GROUPS_BYTES, warn),
     acls: (await optional('ACLs', () => readAcls(cluster, { isPermissionRequired: true }))) ?? [],
     quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
     users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],

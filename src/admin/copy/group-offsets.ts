@@ -1,6 +1,7 @@
 /** Reads the committed offsets of all groups from one cluster, and writes them to another cluster. */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { MAX_REPEATED_ID_LENGTH } from '../../../protocol/request-limits.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
@@ -56,9 +57,13 @@ const OFFSET_OVERHEAD_BYTES = 100;
 
 /**
  * Returns the committed offsets for these topics from every group that the user is authorized to describe. Offsets in
- * pending transactions are ignored.
+ * pending transactions are ignored. `warn` receives a sentence for each share group whose ID is too long to describe.
  */
-export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<string>): Promise<GroupOffset[]> {
+export async function readGroupOffsets(
+  cluster: Cluster,
+  topics: ReadonlySet<string>,
+  warn?: (sentence: string) => void,
+): Promise<GroupOffset[]> {
   // Remove duplicates, because two brokers may list the same group while its coordinator is moving.
   const types = new Map((await listGroups(cluster)).map(({ groupId, type }) => [groupId, type]));
   const found: GroupOffset[] = [];
@@ -76,8 +81,13 @@ export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<str
         }
       }
     } catch (failure) {
-      const isHidden = (error: string) => error === 'GROUP_AUTHORIZATION_FAILED' || error === 'GROUP_ID_NOT_FOUND';
-      if (!(failure instanceof KafkaError && isHidden(failure.error))) throw failure;
+      const error = failure instanceof KafkaError ? failure.error : '';
+      if (error === 'INVALID_REQUEST' && isShareGroup && group.length > MAX_REPEATED_ID_LENGTH) {
+        const reason = `its ID has more than ${MAX_REPEATED_ID_LENGTH} characters`;
+        warn?.(
+          `the offsets of share group ${group.slice(0, MAX_REPEATED_ID_LENGTH)}… are not copied, because ${reason}`,
+        );
+      } else if (error !== 'GROUP_AUTHORIZATION_FAILED' && error !== 'GROUP_ID_NOT_FOUND') throw failure;
     }
   });
   return found;

@@ -57,7 +57,7 @@ interface GroupSync {
  */
 export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
-  const listed = await readGroupOffsets(source, new Set(topics.keys()));
+  const listed = await readGroupOffsets(source, new Set(topics.keys()), (sentence) => notes.push(sentence));
   const offsets = listed.filter(({ topic, partition }) => partition >= 0 && partition < topics.get(topic)!);
   const chars = offsets.reduce((sum, { group, topic }) => sum + group.length + topic.length + OFFSET_CHARS, 0);
   if (chars > MAX_OFFSETS_CHARS)

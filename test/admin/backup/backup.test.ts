@@ -9,6 +9,7 @@ import { restore } from '../../../src/admin/backup/restore.ts';
 import { readAcls } from '../../../src/admin/copy/acls.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
+import * as coordinatorKeys from '../../../src/broker/coordinator/share/coordinator-key.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
@@ -559,4 +560,17 @@ test('pruning deletes abandoned partial segments, but no recent or foreign .part
   expect(await json('backup', 'prune', directory, '--keep', '1')).toMatchObject({ freedBytes: 4 });
   expect(filesIn(directory, '.part')).toEqual(kept);
   await json('backup', 'verify', directory);
+});
+
+test('a backup leaves out a share group whose ID is too long to describe, and names it', async () => {
+  const { broker, cluster, run } = await startNode();
+  await broker.produce('orders', { value: 'a', partition: 0 });
+  const offsets = ['q'.repeat(300), 'emails'].map((group) => ({ ...place, group, offset: 1, isShareGroup: true }));
+  // Apache Kafka creates such groups, and Samsa may take over its directory.
+  const limit = vi.spyOn(coordinatorKeys, 'checkShareGroupId').mockReturnValue();
+  expect(await writeGroupOffsets(cluster, offsets).finally(() => limit.mockRestore())).toEqual([]);
+  const { code, stdout, stderr } = await run('backup', '--to', temporaryDirectory());
+  expect(code, stderr).toBe(0);
+  expect(stdout + stderr).toMatch(/offsets of share group q+… are not copied/);
+  expect(await readGroupOffsets(cluster, new Set(['orders']))).toMatchObject([{ group: 'emails', offset: 1 }]);
 });
