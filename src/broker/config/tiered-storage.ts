@@ -4,7 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { topicKeys } from '../../common/config/catalogue/topic.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
-import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { holdsBrokerState } from '../../common/config/system-topics.ts';
 import { splitList } from '../../common/config/value.ts';
 import type { TieringConfig } from '../log/log-config.ts';
 import type { BrokerConfig } from './broker-config.ts';
@@ -34,7 +34,7 @@ const SYSTEM_ENABLE = 'remote.log.storage.system.enable';
  * Whether the topic is an internal topic, whose data always stays on local disk and is never moved to remote storage.
  */
 export function staysLocal(topic: string): boolean {
-  return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
+  return holdsBrokerState(topic);
 }
 
 /**

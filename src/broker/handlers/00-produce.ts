@@ -10,7 +10,11 @@ import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
-import { isInternalTopic, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import {
+  isInternalTopic,
+  SCHEDULED_MESSAGES_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+} from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import { noRoomError } from '../log/appends/prepare.ts';
 import type { AppendInfo, TransactionRules } from '../log/log.ts';
@@ -58,6 +62,8 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client ID that is allowed to write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
+/** No client may write to these, because their records stand for permissions on other topics (ADR 0127). */
+const CLOSED_TOPICS: ReadonlySet<string> = new Set([SCHEDULED_MESSAGES_TOPIC, SHARE_GROUP_STATE_TOPIC]);
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -271,7 +277,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     const { context, broker, isFromBroker } = this.produce;
     if (!isFromBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
     this.#partition = broker.replicas.get({ topic, partition: this.index });
-    if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || topic === SCHEDULED_MESSAGES_TOPIC)) {
+    if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || CLOSED_TOPICS.has(topic))) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
     }
     return this.#partition;

@@ -8,7 +8,7 @@ import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts
 import { DELETE_RECORDS } from '../../../protocol/schema/21-delete-records.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { holdsBrokerState } from '../../common/config/system-topics.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -82,7 +82,7 @@ function begin(
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
     // Reject deletions from the remote log metadata topic as well as from internal topics. Apache Kafka allows them,
     // but then loses track of its remote segments.
-    if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
+    if (holdsBrokerState(topic)) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }
     const partition = broker.replicas.get({ topic, partition: partitionIndex });

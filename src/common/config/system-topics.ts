@@ -51,6 +51,11 @@ export function isInternalTopic(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.isInternal === true;
 }
 
+/** Whether the topic holds state that brokers write and trust. The schema registry's topic is written by its clients. */
+export function holdsBrokerState(name: string): boolean {
+  return isInternalTopic(name) || name === REMOTE_METADATA_TOPIC;
+}
+
 export function survivesReset(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.survivesReset === true;
 }

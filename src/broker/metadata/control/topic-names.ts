@@ -1,5 +1,7 @@
 /** Validates topic names, using the same error messages as Kafka. */
+import { RESOLVED_TOPIC_SUFFIX } from '../../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../../protocol/scheduling.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { systemTopicNames } from '../../../common/config/system-topics.ts';
@@ -39,13 +41,22 @@ export class CollidingNames {
   }
 
   find(name: string): string | undefined {
-    if (!COLLIDING.test(name)) return undefined;
+    if (!COLLIDING.test(name) || isNamedBySamsa(name)) return undefined;
     const unified = getOrInsert(this.#unified, name.length, () => {
       const alike = [...this.#existing.keys()].filter((other) => other.length === name.length);
       return new Map(alike.map((other) => [other.replaceAll('.', '_'), other]));
     });
     return unified.get(name.replaceAll('.', '_'));
   }
+}
+
+/** Users cannot choose another name for these topics, so another user's topic must not block them. */
+function isNamedBySamsa(name: string): boolean {
+  return (
+    name.startsWith(RETRY_TOPIC_PREFIX) ||
+    name.endsWith(RESOLVED_TOPIC_SUFFIX) ||
+    [...systemTopicNames()].includes(name)
+  );
 }
 
 /** Rejects topics whose names differ only in case, because they would share a directory on a case-insensitive disk. */
