@@ -9,7 +9,8 @@ export const DLQ_HEADER_PREFIX = '__dlq.errors.';
 
 /**
  * Samsa extension (ADR 0099): the header that holds the error reported by the worker. If a dead letter has this header
- * and includes a copy of the original record, it also carries that record's headers and `TIMESTAMP_HEADER`.
+ * and includes a copy of the original record, it also carries that record's headers and `TIMESTAMP_HEADER`. With an
+ * authorizer, every copy carries them.
  */
 export const ERROR_HEADER = 'samsa-dlq-error';
 /** The header that holds the timestamp of the original record. */

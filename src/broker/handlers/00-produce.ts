@@ -62,7 +62,7 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client ID that is allowed to write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** No client may write to these, because their records stand for permissions on other topics (ADR 0127). */
+/** No client may write to these, because their records add or skip messages of other topics (ADR 0127). */
 const CLOSED_TOPICS: ReadonlySet<string> = new Set([SCHEDULED_MESSAGES_TOPIC, SHARE_GROUP_STATE_TOPIC]);
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([

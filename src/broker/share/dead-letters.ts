@@ -155,6 +155,7 @@ async function writePart(
   };
   let originals = none(progress.copiesFrom);
   let error: Buffer | undefined;
+  const hasAuthorizer = Boolean(ports.settings().text('authorizer.class.name'));
   for (const run of dead.runs) {
     for (let offset = Math.max(run.firstOffset, progress.offset); offset <= run.lastOffset; offset++) {
       if (offset >= originals.nextOffset) {
@@ -173,7 +174,8 @@ async function writePart(
       }
       const original = originals.byOffset.get(offset);
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
-      const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
+      const candidates = lettersFor(bare, original, run.error, hasAuthorizer);
+      const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
       if (letters.length === 0 && budget.pauseMs(progress.client) > 0) return true;
@@ -235,16 +237,19 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
 
 /**
  * Returns the candidate dead-letter records for an original record, from the most to the least detailed. Only Samsa's
- * clients report an error message, so for other clients the dead-letter records are the same as in Kafka.
+ * clients report an error message, so for other clients the dead-letter records are the same as in Kafka. With an
+ * authorizer they too get the original's headers, because a retry may then use only the letter (ADR 0127).
  */
 function lettersFor(
   bare: NewRecord & Pick<Record, 'headers'>,
   original: Record | undefined,
   error: Buffer | undefined,
+  hasAuthorizer: boolean,
 ): NewRecord[] {
   const copies = original === undefined ? [] : [{ ...bare, key: original.key, value: original.value }];
-  if (error === undefined) return copies;
-  const withError = { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
+  if (error === undefined && !hasAuthorizer) return copies;
+  const withError =
+    error === undefined ? bare : { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
   if (original === undefined) return [withError];
   const headers = [
     // Drop any schedule header. A record written by a mirror or by Apache Kafka can have one, and it would cause the

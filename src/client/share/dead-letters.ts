@@ -1,6 +1,8 @@
 /** Lists, counts, retries and discards the dead letters of a queue (KIP-1191, ADR 0099). */
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/dead-letters.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import type { Cluster } from '../cluster.ts';
@@ -338,19 +340,10 @@ class Budget {
   }
 }
 
-interface OriginBounds {
-  readonly stored: Range;
-  /** The queue has received offsets up to this one, which takes Read permission. Subscribing takes only Describe. */
-  readonly receivedEnd: number;
-}
-
 /**
  * Restores the original messages of dead letters, reading any missing parts from the queue's topic. A dead letter lacks
- * the original headers if Apache Kafka wrote it or if the worker died. It also lacks the key and value if they were too
- * large to copy.
- *
- * The user may be more privileged than the queue's workers, who can forge dead letters and read the retry topic. An
- * original is therefore used only if the queue has received it, or if the letter already has its key and value.
+ * the original headers if Apache Kafka wrote it, or if the worker died on a cluster without ACLs. It also lacks the key
+ * and value if they were too large to copy.
  */
 class Originals {
   /** The decoded size of the records that have been read from the queue's topics. */
@@ -358,7 +351,8 @@ class Originals {
   readonly #cluster: Cluster;
   readonly #queue: string;
   #partitions: ReadonlySet<string> | undefined;
-  readonly #bounds = new Map<string, OriginBounds | undefined>();
+  #hasAuthorizer: boolean | undefined;
+  readonly #bounds = new Map<string, Range | undefined>();
 
   constructor(cluster: Cluster, queue: string) {
     this.#cluster = cluster;
@@ -373,15 +367,14 @@ class Originals {
     if (isComplete(letter) || !(await this.#isOfQueue(letter))) return undefined;
     const origin = originOf(letter);
     const bounds = await this.#boundsOf(origin);
-    if (bounds === undefined || !contains([bounds.stored], origin.offset)) return undefined;
-    const isReceived = origin.offset < bounds.receivedEnd;
-    if (!isReceived && (bounds.receivedEnd < 0 || !letter.value?.length)) return undefined;
+    if (bounds === undefined || !contains([bounds], origin.offset)) return undefined;
     const { messages, bytes } = await readAt(this.#cluster, origin, { maxMessages: 1 });
     this.bytes += bytes;
     const original = messages.find(({ offset }) => offset === origin.offset);
-    if (original === undefined || (!isReceived && !equal(original.key, letter.key))) return undefined;
+    if (original === undefined) return undefined;
     // The topic may have been recreated and hold a different message at that offset.
-    if (hasCopy(letter)) return equal(original.value, letter.value) ? original : undefined;
+    if (hasCopy(letter))
+      return equal(original.key, letter.key) && equal(original.value, letter.value) ? original : undefined;
     // One newer record is not enough, because its producer's clock may be fast.
     const isNewer =
       original.timestamp > letter.timestamp && (await startsAfter(this.#cluster, origin, letter.timestamp));
@@ -391,39 +384,53 @@ class Originals {
   /** Returns the message to redeliver, or the reason why it cannot be restored. */
   async toRetry(letter: ConsumedMessage): Promise<ConsumedMessage | string> {
     if (!(await this.#isOfQueue(letter))) return `is not from a topic of queue ${this.#queue}`;
-    const original = await this.of(letter);
+    const mayRead = isComplete(letter) || (await this.#mayCopyFrom(originOf(letter).topic));
+    const original = mayRead ? await this.of(letter) : undefined;
     if (original !== undefined || hasCopy(letter) || isComplete(letter)) return describe(letter, original).message;
-    const origin = originOf(letter);
-    const bounds = await this.#boundsOf(origin);
-    return bounds !== undefined && contains([bounds.stored], origin.offset) && origin.offset >= bounds.receivedEnd
-      ? `has no copy of its message, and queue ${this.#queue} has not completed ${partitionName(origin)} up to offset ${origin.offset}`
-      : 'has no copy of its message, and the original was deleted';
+    return mayRead
+      ? 'has no copy of its message, and the original was deleted'
+      : 'has no copy of its message, and a cluster with ACLs retries only copies (add the message again yourself)';
   }
 
   /**
-   * Whether the dead letter refers to one of this queue's own partitions. Other partitions are not trusted, because
-   * anyone who can write to the dead-letter topic can forge its headers.
+   * Whether records of this topic may be copied to the retry topic. The user may be more privileged than the queue's
+   * workers, who can forge dead letters and read the retry topic. Nothing proves what they may read elsewhere, not even
+   * the queue's offsets (ADR 0127).
    */
+  async #mayCopyFrom(topic: string): Promise<boolean> {
+    if (topic === retryTopicOf(this.#queue)) return true;
+    this.#hasAuthorizer ??= await mayHaveAuthorizer(this.#cluster);
+    return !this.#hasAuthorizer;
+  }
+
+  /** Whether the dead letter refers to a partition that the queue has subscribed to, which needs only Describe. */
   async #isOfQueue(letter: ConsumedMessage): Promise<boolean> {
     this.#partitions ??= new Set((await shareOffsets(this.#cluster, this.#queue)).map(partitionName));
     return this.#partitions.has(partitionName(originOf(letter)));
   }
 
-  async #boundsOf(origin: Position): Promise<OriginBounds | undefined> {
+  async #boundsOf(origin: Position): Promise<Range | undefined> {
     const name = partitionName(origin);
     if (this.#bounds.has(name)) return this.#bounds.get(name);
     const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
-    const [stored] = exists ? await boundsOf(this.#cluster, [origin]) : [];
-    // Read the lag after the end offset, so that records that arrive in between cannot count as received.
-    const [found] = await shareOffsets(this.#cluster, this.#queue, undefined, origin);
-    const { offset = null, lag = null } = found ?? {};
-    const bounds = stored && {
-      stored,
-      receivedEnd: offset === null ? -1 : Math.max(offset, lag === null ? 0 : stored[1] - lag),
-    };
+    const [bounds] = exists ? await boundsOf(this.#cluster, [origin]) : [];
     this.#bounds.set(name, bounds);
     return bounds;
   }
+}
+
+/** False only if the broker says that it has no authorizer, in which case every user can read every topic. */
+async function mayHaveAuthorizer(cluster: Cluster): Promise<boolean> {
+  const { errorCode } = await (await cluster.any()).send(DESCRIBE_ACLS, {
+    resourceTypeFilter: ResourceType.CLUSTER,
+    resourceNameFilter: null,
+    patternTypeFilter: PatternType.LITERAL,
+    principalFilter: null,
+    hostFilter: null,
+    operation: AclOperation.ALL,
+    permissionType: AclPermission.DENY,
+  });
+  return errorCode !== ErrorCode.SECURITY_DISABLED;
 }
 
 function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined): StoredDeadLetter {

@@ -47,18 +47,15 @@ export async function isShareGroup(cluster: Cluster, groupId: string): Promise<b
 /**
  * A share group's offsets, sorted by topic and partition.
  * @param required the topics in which a partition's error is retried and then thrown, instead of giving a null offset
- * @param only the one partition to describe. Default: all partitions for which the group has state.
  */
 export function shareOffsets(
   cluster: Cluster,
   groupId: string,
   required?: ReadonlySet<string>,
-  only?: TopicPartition,
 ): Promise<ShareOffset[]> {
-  const topics = only === undefined ? null : [{ topicName: only.topic, partitions: [only.partition] }];
   return cluster.retrying(async () => {
     const coordinator = await cluster.coordinator(groupId);
-    const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups: [{ groupId, topics }] });
+    const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups: [{ groupId, topics: null }] });
     throwIfFailed(groups[0]!, `group ${groupId}`);
     for (const { topicName: topic, partitions } of groups[0]!.topics) {
       for (const each of required?.has(topic) ? partitions : [])

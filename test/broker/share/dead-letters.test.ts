@@ -66,6 +66,28 @@ it('a dead letter includes the original key and value if they fit within max.mes
     expect(headersOf(letters[0]!)).not.toHaveProperty('own');
   }));
 
+it('with ACLs, a dead letter includes the original headers and timestamp even if no worker reported an error', () =>
+  Scene.of(
+    {
+      group: COPYING,
+      broker: {
+        'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+        'allow.everyone.if.no.acl.found': 'true',
+      },
+    },
+    async (scene) => {
+      await scene.createTopic(DLQ, ENABLED);
+      await scene.send([{ value: 'job', headers: { own: 'header' }, timestamp: 1234 }]);
+      const a = await scene.member();
+      await a.take();
+      await a.say([0, 0, REJECT]);
+      await scene.world.sleep(1000);
+      const [headers] = (await scene.read(DLQ)).map(headersOf);
+      expect(headers).toMatchObject({ own: 'header', 'samsa-dlq-timestamp': '1234', offset: '0' });
+      expect(headers).not.toHaveProperty('samsa-dlq-error');
+    },
+  ));
+
 it('a compressed record above 16 MiB is not loaded for its dead letter, whatever the dead-letter topic accepts', () =>
   Scene.of(
     { group: COPYING, topic: { 'compression.type': 'zstd', 'max.message.bytes': '100000000' } },

@@ -1,7 +1,5 @@
 /** The records in a queue's auxiliary topics are untrusted input. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { resolvedRecord, unresolved } from '../../../src/client/share/dead-letter-log.ts';
@@ -9,9 +7,19 @@ import * as offsets from '../../../src/client/share/share-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startBroker } from '../../../src/index.ts';
+import { cli } from '../../cli/commands/support.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+function connect(port: number): Cluster {
+  const cluster = new Cluster(
+    clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${port}`]]), () => ''),
+    { clock: new SystemClock(), random: systemRandom },
+  );
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
 
 test('listing dead letters fails clearly if the topic of resolved letters expands to too many bytes', async () => {
   const broker = await startBroker();
@@ -47,11 +55,7 @@ test('inverted and repeated ranges of resolved letters do not repeat letters', a
   const { topicId } = await broker.getTopicMetadata('dlq.jobs');
   const key = JSON.stringify({ queue: 'jobs', topicId, partition: 0 });
   await broker.produce('dlq.jobs.resolved', { key, value: '[[1,0],[1,0],[2,3]]' });
-  const cluster = new Cluster(
-    clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${broker.port}`]]), () => ''),
-    { clock: new SystemClock(), random: systemRandom },
-  );
-  onTestFinished(() => cluster.close());
+  const cluster = connect(broker.port);
   const log = {
     queue: 'jobs',
     topic: 'dlq.jobs',
@@ -91,31 +95,55 @@ test('a dead letter without a copy is not retried from a topic that was recreate
   await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its message.* 0 retried/);
 });
 
-test.each([
-  ['a topic that the queue has only subscribed to', 'secret'],
-  ['an offset that the queue has not received, as after its permission was revoked', 'jobs'],
-])('a forged dead letter cannot make an administrator copy a record from %s', async (_, topic) => {
-  const broker = await startBroker({ topics: { secret: 1, jobs: 1 } });
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
+
+/** Starts a broker with ACLs, on which an administrator has moved the queue `jobs` past a record in `secret`. */
+async function startWithSecret() {
+  const broker = await startBroker({ topics: { secret: 1 }, configs: AUTHORIZER });
   onTestFinished(() => broker.close());
-  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
-  await jobs.add('first');
-  const worker = jobs.process(() => {});
-  await broker.waitForQueue('jobs', POLL_TIMEOUT_MS);
-  await worker.close();
-  // A heartbeat needs only Describe permission on the topic.
-  const member = { groupId: 'jobs', memberId: 'AAAAAAAAAAAAAAAAAAAAAg', subscribedTopicNames: ['secret'] };
-  await broker.client.request(SHARE_GROUP_HEARTBEAT, 1, { ...member, memberEpoch: 0 });
-  const registered = async () => {
-    const groups = [{ groupId: 'jobs', topics: null }];
-    const response = await broker.client.request(DESCRIBE_SHARE_GROUP_OFFSETS, 1, { groups });
-    return response.groups[0]!.topics.map(({ topicName }) => topicName);
+  await broker.produce('secret', { value: 'approved', headers: { token: 'classified' }, timestamp: 1_700_000_000_000 });
+  await broker.createTopic('dlq.jobs', { configs: { 'errors.deadletterqueue.group.enable': true } });
+  const configs = ['errors.deadletterqueue.topic.name=dlq.jobs', 'share.isolation.level=read_committed'];
+  expect(await cli(broker.port, ['config', 'set', 'group', 'jobs', ...configs])).toMatchObject({ code: 0 });
+  const cluster = connect(broker.port);
+  const moveTo = (topic: string, offset: number) =>
+    offsets.alterShareOffsets(cluster, 'jobs', [{ topic, partition: 0, offset }]);
+  const forge = (topic: string, value: string | null) => {
+    const origin = { group: 'jobs', topic, partition: '0', offset: '0' };
+    const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
+    return broker.produce('dlq.jobs', { headers, value });
   };
-  await expect.poll(registered, { timeout: POLL_TIMEOUT_MS }).toContain('secret');
-  await broker.produce(topic, { value: 'classified' });
-  const origin = { group: 'jobs', topic, partition: '0', offset: topic === 'jobs' ? '1' : '0' };
-  const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
-  await broker.produce('dlq.jobs', { headers });
-  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/queue jobs has not completed .* 0 retried/);
+  await moveTo('secret', 1);
+  return { broker, jobs: broker.queue('jobs'), moveTo, forge };
+}
+
+test("with ACLs, a forged dead letter cannot make an administrator copy a record, whatever the queue's offset", async () => {
+  const { jobs, forge } = await startWithSecret();
+  await forge('secret', null);
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its message.* ACLs.* 0 retried/);
+});
+
+test.each([0, 1])('with ACLs, guessing a value reveals nothing if the queue is at offset %i', async (offset) => {
+  const { broker, jobs, moveTo, forge } = await startWithSecret();
+  await moveTo('secret', offset);
+  for (const guess of ['approved', 'declined']) await forge('secret', guess);
+  expect(await jobs.retryDeadLetters('all')).toBe(2);
+  const retries = await broker.records('samsa.retry.jobs');
+  expect(retries.map(({ value }) => `${value}`)).toEqual(['approved', 'declined']);
+  expect(retries.flatMap(({ headers }) => Object.values(headers)).join()).not.toMatch(/classified|1700000000000/);
+});
+
+test("with ACLs, a dead letter without a copy is still restored from the queue's own retry topic", async () => {
+  const { broker, jobs, moveTo, forge } = await startWithSecret();
+  await broker.createTopic('samsa.retry.jobs');
+  await broker.produce('samsa.retry.jobs', { value: 'large', timestamp: 1_700_000_000_000 });
+  await moveTo('samsa.retry.jobs', 1);
+  await forge('samsa.retry.jobs', null);
+  expect(await jobs.retryDeadLetters('all')).toBe(1);
+  expect((await broker.records('samsa.retry.jobs')).map(({ value }) => `${value}`)).toEqual(['large', 'large']);
 });
 
 test("dead letters from many partitions do not each cost a description of all the queue's partitions", async () => {
