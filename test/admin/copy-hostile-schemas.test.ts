@@ -44,6 +44,7 @@ test.each([
   ['no subject', schema(':*:a', 2), ':*:a'],
   ['a malformed reference', record(JSON.parse(schema('a', 2).key), { id: 2, schema: '', references: [1] }), 'a'],
   ['too many references', refersTo('a', 1001), 'a'],
+  ['a subject of 1,001 characters', schema('a'.repeat(1001), 2), 'a'.repeat(255)],
   ['an oversized key', schema('a'.repeat(20_000), 2), 'a'.repeat(255)],
   ["a version that would be an own subject's last", schema('own', 2, 2 ** 31 - 1), 'own'],
 ])('a schema with %s is an omission until it is deleted, and only its ID is copied', (_, lost, name) => {
@@ -127,8 +128,8 @@ test("a source cannot make this cluster's deletions too large to write", () => {
   expect(new Set(select(spellings, [OWN]).records.map((each) => each.key))).toEqual(new Set([key]));
   const inContexts = (count: number, chars: number) =>
     Array.from({ length: count }, (_, at) => schema(`:.${String(at).padEnd(chars, 'x')}:a`, 1));
-  const long = inContexts(60, 10_000);
-  expect(() => select(long.slice(30), long.slice(0, 30))).toThrow('names of the schema contexts');
+  const long = inContexts(600, 900);
+  expect(() => select(long.slice(300), long.slice(0, 300))).toThrow('names of the schema contexts');
   expect(select(inContexts(2000, 40), [OWN]).records).toHaveLength(2000);
 });
 
@@ -139,15 +140,27 @@ test('a key that is not UTF-8 is recognized after it was copied', () => {
   expect(collector.records).toHaveLength(2);
 });
 
+test.each([
+  ['more than 15000 records', 15_000, { key: '', value: null }],
+  ['a record of more than 2 MiB', 0, { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) }],
+  ['more than 16 MiB of text', 16, { key: '', value: 'a'.repeat(1024 ** 2) }],
+  ['more than 16 MiB of text', 8, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
+  ['more than 4 MiB of keys and names', 256, { key: `€${'a'.repeat(8189)}`, value: null }],
+  ['more than 4 MiB of keys and names', 16, refersTo(`:.${'x'.repeat(248)}:a`, 1000)],
+])('a registry with %s is refused', (excess, fitting, each) => {
+  expect(collected(Array(fitting).fill(each))).toHaveLength(fitting);
+  expect(() => collected(Array(fitting + 1).fill(each))).toThrow(`_schemas has ${excess}`);
+});
+
 test('the limit applies to the local records plus the bytes that a copy appends', async () => {
   const { cluster } = await startNode();
-  // Each character takes three bytes, so 64 of these records take 61 MiB, and 68 take 65 MiB.
+  // Each character takes three bytes, which count twice, so 5 of these records take 10 MiB, and 9 take 17 MiB.
   const value = '\ufffd'.repeat(333_333);
-  const records = Array.from({ length: 68 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
+  const records = Array.from({ length: 9 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
   await addSchemas(cluster, () => records.slice(0, 4));
   for (const validateOnly of [true, false])
     await expect(addSchemas(cluster, () => records.slice(4), '_schemas', { validateOnly })).rejects.toThrow(
-      'beyond 64 MiB',
+      'more than 16 MiB of text',
     );
   expect(await readSchemas(cluster)).toHaveLength(4);
 });

@@ -3,7 +3,8 @@
  * list of what was done in the destination.
  */
 import { expect, test } from 'vitest';
-import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
+import type { SchemaScope } from '../../src/admin/copy/schema-selection.ts';
+import { type SchemaSyncPorts, syncSchemas } from '../../src/admin/mirror/schema-sync.ts';
 import type { SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
@@ -68,18 +69,53 @@ class Registry {
   }
 }
 
+/** The first append fails after this share of its records. After an interruption, so does everything else. */
+interface Fault {
+  readonly share: number;
+  readonly interrupts: boolean;
+}
+const FAILURE = new Error('injected failure');
+
 /** Does what a mirror does, or with a new ledger, what a restore does. */
-function sync(from: Registry, to: Registry, ledger: Set<string>, selectsTopic: SchemaScope['selectsTopic']) {
+async function sync(
+  from: Registry,
+  to: Registry,
+  ledger: Set<string>,
+  selectsTopic: SchemaScope['selectsTopic'],
+  fault?: Fault,
+) {
   const scope = { selectsTopic, isCopy: (identity: string) => ledger.has(identity), copiesMode: false };
-  const { records, copies, released, conflict, omission } = runToEnd(selectSchemas(from.log, to.log, scope));
-  for (const identity of copies) ledger.add(identity);
-  to.append(records);
-  for (const identity of released) ledger.delete(identity);
-  return { appended: records.length, problem: conflict?.message ?? omission };
+  const before = to.log.length;
+  let hasFailed = false;
+  const ports: SchemaSyncPorts = {
+    readSource: async () => from.log,
+    async add(select, beforeAppend) {
+      if (hasFailed && fault?.interrupts) throw FAILURE;
+      const records = await select(to.log);
+      if (records.length === 0) return;
+      await beforeAppend?.();
+      if (fault === undefined || hasFailed) return to.append(records);
+      hasFailed = true;
+      to.append(records.slice(0, Math.round(records.length * fault.share)));
+      throw FAILURE;
+    },
+    async setCopies(identities) {
+      ledger.clear();
+      for (const identity of identities) ledger.add(identity);
+    },
+    run: async (steps) => runToEnd(steps),
+  };
+  try {
+    const { conflict, omission } = await syncSchemas(ports, scope);
+    return { appended: to.log.length - before, problem: conflict?.message ?? omission };
+  } catch (failure) {
+    if (failure !== FAILURE) throw failure;
+    return undefined;
+  }
 }
 
 /** Returns the number of syncs without a problem into a registry with subjects of its own. */
-function run(seed: number): number {
+async function run(seed: number): Promise<number> {
   const random = seededRandom(seed);
   const chance = (probability: number) => random.float() < probability;
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.float() * items.length)]!;
@@ -91,6 +127,8 @@ function run(seed: number): number {
   /** The highest ID of each context that the source was seen to resolve, so that copied messages may have it. */
   const seenIds = new Map<string, number>();
   let sharedSyncs = 0;
+  /** Until the sync after an interrupted one, an own record that equals a planned copy counts as that copy. */
+  let isInterrupted = false;
 
   const register = (registry: Registry, subject: string, step: number) => {
     const others = registry.versions().filter((each) => each.subject !== subject && contextOf(each.subject) === '.');
@@ -123,20 +161,24 @@ function run(seed: number): number {
   const settingsOf = (registry: Registry, subjects: string[]) =>
     subjects.map((subject) => [registry.setting('CONFIG', subject), registry.setting('MODE', subject)]);
 
-  const syncAndCheck = (isRestore: boolean) => {
+  const syncAndCheck = async (isRestore: boolean, fault?: Fault) => {
     const ownSubjects = [...destination.withReferences(own)].filter((each) => destination.versions([each]).length > 0);
     for (const subject of ownSubjects) own.add(subject);
     const [ownVersions, settings] = [destination.versions(ownSubjects), settingsOf(destination, ownSubjects)];
     const used = isRestore ? new Set<string>() : ledger;
-    const { problem } = sync(source, destination, used, selectsTopic);
+    const outcome = await sync(source, destination, used, selectsTopic, fault);
+    isInterrupted = outcome === undefined && fault!.interrupts;
     const kept = ownVersions.map(({ subject, version }) => destination.state.version(subject, version));
     expect(kept, 'own versions').toEqual(ownVersions);
     expect(settingsOf(destination, ownSubjects), 'settings of own subjects').toEqual(settings);
     for (const [type, subject, value] of ownSettings.values())
       expect(destination.setting(type, subject), 'own setting').toBe(value);
-    expect(sync(source, destination, used, selectsTopic), 'second sync').toEqual({ appended: 0, problem });
+    if (isInterrupted) return;
     for (const { subject, id } of source.versions())
       seenIds.set(contextOf(subject), Math.max(id, seenIds.get(contextOf(subject)) ?? 0));
+    if (outcome === undefined) return;
+    const { problem } = outcome;
+    expect(await sync(source, destination, used, selectsTopic), 'second sync').toEqual({ appended: 0, problem });
     if (!isShared) expect(problem, 'problem without a cause').toBeUndefined();
     if (problem !== undefined) return;
     if (own.size > 0) sharedSyncs++;
@@ -151,7 +193,7 @@ function run(seed: number): number {
     }
     const followed = selected.filter((subject) => !own.has(subject));
     const fresh = new Registry();
-    sync(source, fresh, new Set(), selectsTopic);
+    await sync(source, fresh, new Set(), selectsTopic);
     const expected = source.versions(followed);
     expect(fresh.versions(followed), 'fresh copy').toEqual(expected);
     // A copy deletes nothing without a tombstone, so it keeps what the source deleted and compacted between two syncs.
@@ -166,10 +208,10 @@ function run(seed: number): number {
   };
 
   const restoreAt = isShared && chance(0.5) ? 6 : -1;
-  for (let step = 0; step < 40; step++) {
+  for (let step = 0; step < 60; step++) {
     const [subject, type, roll] = [pick(SUBJECTS), pick(['CONFIG', 'MODE'] as const), random.float()];
     const scope = chance(0.3) ? '' : subject;
-    if (step === restoreAt) syncAndCheck(true);
+    if (step === restoreAt) await syncAndCheck(true);
     else if (roll < 0.32) register(source, subject, idStep);
     else if (roll < 0.56) remove(source, subject);
     else if (roll < 0.58)
@@ -178,24 +220,34 @@ function run(seed: number): number {
     // Compaction can revive what CLEAR_SUBJECT has removed, which is a property of the source and not of the copy.
     else if (roll < 0.73 && !source.log.some(({ key }) => key.includes('CLEAR'))) source.compact(!losesTombstones);
     else if (roll < 0.77) destination.compact(false);
-    else if (roll < 0.82 && isShared) {
+    else if (roll < 0.82 && isShared && !isInterrupted) {
       own.add(subject);
       const id = register(destination, subject, 1) ?? Number.POSITIVE_INFINITY;
       expect(id, 'new ID').toBeGreaterThan(seenIds.get(contextOf(subject)) ?? 0);
-    } else if (roll < 0.86 && isShared && destination.setting(type, scope) === undefined) {
+    } else if (roll < 0.86 && isShared && !isInterrupted && destination.setting(type, scope) === undefined) {
       configure(destination, type, scope, false);
       ownSettings.set(type + scope, [type, scope, destination.setting(type, scope)]);
-    } else if (step > restoreAt) syncAndCheck(false);
+    } else if (step > restoreAt) {
+      const fault = chance(0.3) ? { share: pick([0, 0, 0.5, 1]), interrupts: chance(0.4) } : undefined;
+      await syncAndCheck(false, fault);
+      // A user may add by hand what a failed sync did not bring.
+      for (const each of fault && isShared && !isInterrupted ? SUBJECTS : []) {
+        const level = source.setting('CONFIG', each);
+        if (level === undefined || destination.setting('CONFIG', each) !== undefined) continue;
+        destination.append([subjectRecord('CONFIG', each, { compatibilityLevel: level })]);
+        ownSettings.set(`CONFIG${each}`, ['CONFIG', each, level]);
+      }
+    }
   }
-  syncAndCheck(false);
+  await syncAndCheck(false);
   return sharedSyncs;
 }
 
-function runSeeds(first: number, count: number): void {
+async function runSeeds(first: number, count: number): Promise<void> {
   let sharedSyncs = 0;
   for (let seed = first; seed < first + count; seed++) {
     try {
-      sharedSyncs += run(seed);
+      sharedSyncs += await run(seed);
     } catch (failure) {
       (failure as Error).message = `seed ${seed}: ${(failure as Error).message}`;
       throw failure;

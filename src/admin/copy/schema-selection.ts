@@ -25,6 +25,10 @@ export interface SchemaScope {
   readonly isCopy: (identity: string) => boolean;
   /** Whether the global mode is copied too. A source is often made read-only for a migration. */
   readonly copiesMode: boolean;
+  /** The size of the largest key and value that the destination accepts. Larger records are left out. */
+  readonly maxRecordBytes?: number;
+  /** Whether to copy nothing, and only reserve the source's IDs. */
+  readonly reservesOnly?: boolean;
 }
 
 export interface SchemaSelection {
@@ -73,16 +77,20 @@ type Fields = Readonly<Record<string, unknown>>;
 const MAX_CONTEXTS_BYTES = 512 * 1024;
 /** The bytes that this record needs for a context, in addition to its name. */
 const CONTEXT_BYTES = 12;
+/** The length of a copied subject with its context, or of a context. */
+const MAX_NAME_CHARS = 1000;
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
 /** Takes the records of two `SchemaCollector`s. Yields after each, because parsing a registry can take seconds. */
 export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
-  { selectsTopic, isCopy, copiesMode }: SchemaScope,
+  { selectsTopic, isCopy, copiesMode, maxRecordBytes = Number.POSITIVE_INFINITY, reservesOnly }: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
   const local = yield* stateOf(yield* entriesOf(destination));
-  const entries = (yield* entriesOf(source)).filter(({ isValid }) => isValid);
+  const fits = ({ key, value }: SchemaRecord) =>
+    Buffer.byteLength(key) + Buffer.byteLength(value ?? '') <= maxRecordBytes;
+  const entries = yield* entriesOf(source, ({ isValid, record }) => isValid && fits(record));
   const latest = yield* stateOf(entries);
   const copies = new Set<string>();
   const registered = new Set<string | null>();
@@ -97,6 +105,7 @@ export function* selectSchemas(
   for (const { subject, alias } of local.values()) if (subject !== null && own.has(alias!)) own.add(subject);
 
   const selected = yield* withReferences([...latest.values()], (subject) => isSelected(subject, selectsTopic));
+  yield;
   const refused = new Set(source);
   for (const { record } of entries) refused.delete(record);
   const { lost, ids: refusedIds } = yield* schemasAmong(refused, source);
@@ -112,6 +121,7 @@ export function* selectSchemas(
   const [diverged, vanished] = [new Set<string>(), new Set<string>()];
   const changes: Entry[] = [];
   let conflict: KafkaError | undefined;
+  yield;
   const localIds = new Map(versions.map((each) => [idOf(each), each.schema!.content]));
   for (const [slot, entry] of latest) {
     yield;
@@ -149,7 +159,7 @@ export function* selectSchemas(
     // Karapace writes an empty value as a tombstone.
     changes.push({ ...entry, record: { key: (current ?? entry).record.key, value: record.value || null } });
   }
-  if (conflict !== undefined) changes.length = 0;
+  if (conflict !== undefined || reservesOnly) changes.length = 0;
 
   const result = new Map([...local, ...changes.map((each) => [each.slot, each] as const)]);
   const [following, subjects] = [new Set<string>(), new Set<string>()];
@@ -166,9 +176,13 @@ export function* selectSchemas(
   // Reserve every ID that the source has given out, whether or not its schema is copied. A lookup then fails, instead
   // of returning a schema that is registered here later.
   const [storedIds, sourceIds] = [highestIdsIn(local), highestIdsIn(latest)];
+  yield;
   const given = [...sourceIds, ...refusedIds, ...idsOf(entries)].filter(([context]) => selectsContext(context));
+  yield;
   const reserved = highest([...storedIds, ...idsOf(result.values())]);
+  yield;
   const raised = [...highest([...given, ...idsOf(versions)])].filter(([name, id]) => id > (reserved.get(name) ?? 0));
+  yield;
   const knownContexts = new Set([...storedIds.keys(), ...contextsOf(local.values())]);
   yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(changes)]);
   const reservation = raised.length === 0 ? [] : [highestIdsRecord(new Map([...storedIds, ...raised]))];
@@ -374,10 +388,10 @@ function* withReferences(
   return selected;
 }
 
-function* entriesOf(records: readonly SchemaRecord[]): Generator<undefined, Entry[]> {
+function* entriesOf(records: readonly SchemaRecord[], keeps = (_: Entry) => true): Generator<undefined, Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
-    entries.push(...entryOf(record));
+    entries.push(...entryOf(record).filter(keeps));
     yield;
   }
   return entries;
@@ -413,7 +427,7 @@ function entryOf(record: SchemaRecord): Entry[] {
         references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
         context,
         alias: key.keytype === 'CONFIG' ? subjectOf(value.alias, context) : null,
-        isValid: isValid(record, key, value, subject),
+        isValid: (subject ?? context).length <= MAX_NAME_CHARS && isValid(record, key, value, subject),
       },
     ];
   } catch {

@@ -1,4 +1,5 @@
 /** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
+import { isAscii } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -6,20 +7,36 @@ import type { Record } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { existing, listOffsets } from '../../client/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
+import {
+  appendAt,
+  createSchemasTopic,
+  exceedsReferenceLimits,
+  readFrom,
+  type SchemaRecord,
+} from '../../client/schemas-topic.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
-import { runInSlices } from './limits.ts';
+import { mapInSlices, runInSlices } from './limits.ts';
 
 /**
  * The character limit for one batch. It keeps the batch below the default `max.message.bytes`, even if every character
  * takes three bytes to encode.
  */
 const BATCH_CHARS = 256 * 1024;
-/** A copy holds the records of both registries in memory, and a mirror does so in a broker. */
-const MAX_REGISTRY_BYTES = 64 * 1024 ** 2;
+const MIB = 1024 ** 2;
+// A copy holds the records of both registries in memory, and a mirror does so in a broker. These limits apply to each.
+const MAX_RECORDS = 15_000;
+/** Keys and values. Text that is not ASCII counts twice, because one such character doubles the size of a string. */
+const MAX_TEXT_BYTES = 16 * MIB;
+/** Keys, of which a copy holds several forms, and the context that each reference repeats. */
+const MAX_NAME_BYTES = 4 * MIB;
+/** A record is parsed in one step. */
+const MAX_RECORD_BYTES = 2 * MIB;
+/** As a `ScanBudget` counts, which also limits JSON values and headers. */
+const MAX_PARSED_BYTES = 40 * MIB;
+const ADVICE = 'Compact that topic, or skip it with --no-schemas';
 
 const SUBJECT_TYPES: readonly unknown[] = ['SCHEMA', 'CONFIG', 'MODE', 'DELETE_SUBJECT', 'CLEAR_SUBJECT'];
 
@@ -29,20 +46,22 @@ const SUBJECT_TYPES: readonly unknown[] = ['SCHEMA', 'CONFIG', 'MODE', 'DELETE_S
  */
 export class SchemaCollector {
   readonly records: SchemaRecord[] = [];
+  readonly #topic: string;
   readonly #budget: ScanBudget;
+  readonly #spent = { records: 0, textBytes: 0, nameBytes: 0 };
   /** The offsets of the records whose `seq` is their offset. */
   readonly #sequenced = new Set<string>();
   readonly #lastVersions = new Map<string, number>();
 
   constructor(topic: string) {
-    this.#budget = new ScanBudget(topic, MAX_REGISTRY_BYTES, 'Compact that topic, or skip it with --no-schemas');
+    this.#topic = topic;
+    this.#budget = new ScanBudget(topic, MAX_PARSED_BYTES, ADVICE);
   }
 
   add(record: Pick<Record, 'offset' | 'key' | 'value' | 'headers'>): void {
-    this.#budget.spendOnJson(record);
+    const fields = this.#spend(record, `${this.#topic} has`, ADVICE);
     const text = record.key?.toString();
     if (text === undefined) return;
-    const fields = fieldsOf(text);
     const { keytype, subject, version, seq } = fields;
     let value = record.value?.toString() ?? null;
     // Redpanda writes the expected offset in `seq`, and ignores a record that lost the race for it. A different offset
@@ -73,23 +92,44 @@ export class SchemaCollector {
 
   /**
    * Counts records as they will be appended, which can be three times their size at the source if they are not UTF-8.
-   * The limit is half of what a registry can load, so a copy always leaves room for this cluster's own schemas.
+   * The limits are below what a registry can load, so a copy always leaves room for this cluster's own schemas.
    */
   *reserve(records: readonly SchemaRecord[]): Generator<undefined, void> {
     for (const { key, value } of records) {
-      try {
-        this.#budget.spendOnJson({
-          key: Buffer.from(key),
-          value: value === null ? null : Buffer.from(value),
-          headers: [],
-        });
-      } catch (cause) {
-        const excess = `the copy would grow this cluster's schema registry beyond ${MAX_REGISTRY_BYTES / 1024 ** 2} MiB`;
-        throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. Skip the schemas with --no-schemas`, { cause });
-      }
+      const record = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value), headers: [] };
+      this.#spend(record, `the copy would give this cluster's ${this.#topic}`, 'Skip the schemas with --no-schemas');
       yield;
     }
   }
+
+  /** Checks the limits, and returns the fields of the key. */
+  #spend(record: Pick<Record, 'key' | 'value' | 'headers'>, lead: string, advice: string) {
+    const { key, value } = record;
+    const refusal = (excess: string) => new KafkaError('MESSAGE_TOO_LARGE', `${lead} ${excess}. ${advice}`);
+    const spent = this.#spent;
+    if ((key?.length ?? 0) + (value?.length ?? 0) > MAX_RECORD_BYTES)
+      throw refusal(`a record of more than ${MAX_RECORD_BYTES / MIB} MiB`);
+    if (++spent.records > MAX_RECORDS) throw refusal(`more than ${MAX_RECORDS} records`);
+    spent.textBytes += textBytes(key) + textBytes(value);
+    if (spent.textBytes > MAX_TEXT_BYTES) throw refusal(`more than ${MAX_TEXT_BYTES / MIB} MiB of text`);
+    try {
+      this.#budget.spendOnJson(record);
+    } catch {
+      throw refusal(`more than ${MAX_PARSED_BYTES / MIB} MiB of records after parsing`);
+    }
+    const fields = key?.length ? fieldsOf(key.toString()) : {};
+    const subject = typeof fields.subject === 'string' ? fields.subject : '';
+    const context = /^:\.[^:]*/.exec(subject)?.[0];
+    const { references } = context && value ? fieldsOf(value.toString()) : { references: [] };
+    const repeats = Array.isArray(references) && !exceedsReferenceLimits(subject, references) ? references.length : 0;
+    spent.nameBytes += textBytes(key) + repeats * textBytes(Buffer.from(context ?? ''));
+    if (spent.nameBytes > MAX_NAME_BYTES) throw refusal(`more than ${MAX_NAME_BYTES / MIB} MiB of keys and names`);
+    return fields;
+  }
+}
+
+function textBytes(text: Buffer | null): number {
+  return text ? text.length * (isAscii(text) ? 1 : 2) : 0;
 }
 
 /** The fields of a JSON key or value. Malformed and oversized ones have none. */
@@ -125,12 +165,13 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
  * Appends the records from `select` to this cluster's registry, and returns their number. Rejects with
  * MESSAGE_TOO_LARGE if they do not fit.
  * @param select chooses the records, given this cluster's. It is called again if those change.
+ * @param options `beforeAppend` is called after each selection that has records and is within the limits
  */
 export function addSchemas(
   cluster: Cluster,
   select: (local: readonly SchemaRecord[]) => readonly SchemaRecord[] | Promise<readonly SchemaRecord[]>,
   topic = SCHEMAS_TOPIC,
-  { validateOnly = false } = {},
+  { validateOnly = false, beforeAppend = async (): Promise<void> => {} } = {},
 ): Promise<number> {
   let added = 0;
   return cluster.retrying(async () => {
@@ -140,6 +181,7 @@ export function addSchemas(
     await runInSlices(cluster, collector.reserve(changes));
     if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
+    await beforeAppend();
     let offset = found?.endOffset ?? 0;
     for (const batch of inBatches(changes)) {
       if (!(await appendAt(cluster, { topic, partition: 0 }, offset, batch))) {
@@ -160,9 +202,12 @@ async function readTopic(cluster: Cluster, topic: string) {
   const collector = new SchemaCollector(topic);
   let offset = await offsetAt(EARLIEST_TIMESTAMP);
   for (const end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
-    const { messages, nextOffset } = await readFrom(cluster, place, offset);
+    const { messages, nextOffset } = await readFrom(cluster, place, offset).catch((failure: unknown) => {
+      if (!(failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE')) throw failure;
+      throw new KafkaError(failure.error, `${topic} has a record or batch that is too large to read. ${ADVICE}`);
+    });
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', `the leader of ${topic} is catching up`);
-    for (const message of messages) collector.add(message);
+    await mapInSlices(cluster, messages, (message) => collector.add(message));
     offset = nextOffset;
   }
   return { collector, endOffset: offset };

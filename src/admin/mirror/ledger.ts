@@ -18,6 +18,8 @@ const HASH_CHARS = 12;
 /** A config value has at most 32,767 bytes. */
 const HASHES_PER_CONFIG = 2000;
 const MAX_ENTRIES = 200_000;
+/** Precedes the hash of a schema version or registry setting. */
+const SCHEMA_MARK = ':';
 
 export class Ledger {
   /**
@@ -37,7 +39,9 @@ export class Ledger {
     this.#prefix = ledgerPrefix(mirror);
     for (let at = 0; configs.has(this.#prefix + at); at++) this.#stored.push(configs.get(this.#prefix + at));
     this.#hashes = new Set(
-      this.#stored.flatMap((value) => value!.split(',')).filter((hash) => hash.length === HASH_CHARS),
+      this.#stored
+        .flatMap((value) => value!.split(','))
+        .filter((hash) => hash.replace(SCHEMA_MARK, '').length === HASH_CHARS),
     );
     this.adopts = hasTopics && this.#stored.length === 0;
   }
@@ -50,18 +54,27 @@ export class Ledger {
   async add(items: Iterable<string>): Promise<void> {
     const added = new Set((await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash)));
     if (added.size === 0 && this.#stored[0] !== undefined) return;
-    if (this.#hashes.size + added.size > MAX_ENTRIES) {
-      throw new KafkaError(
-        'POLICY_VIOLATION',
-        `a mirror copies at most ${MAX_ENTRIES} ACLs, groups, subjects and schemas`,
-      );
-    }
+    checkSize(this.#hashes.size + added.size);
     await this.#store([...this.#hashes, ...added]);
   }
 
   async remove(items: Iterable<string>): Promise<void> {
     const removed = new Set(await mapInSlices(this.#cluster, items, hashOf));
     if (removed.size > 0) await this.#store([...this.#hashes].filter((hash) => !removed.has(hash)));
+  }
+
+  hasSchema(identity: string): boolean {
+    return this.#hashes.has(schemaHashOf(identity));
+  }
+
+  /** Replaces all entries of schema versions and registry settings, so that none outlasts its record. */
+  async setSchemas(identities: Iterable<string>): Promise<void> {
+    const wanted = new Set(await mapInSlices(this.#cluster, identities, schemaHashOf));
+    const kept = [...this.#hashes].filter((hash) => !hash.startsWith(SCHEMA_MARK) || wanted.has(hash));
+    const added = [...wanted].filter((hash) => !this.#hashes.has(hash));
+    if (added.length === 0 && kept.length === this.#hashes.size && this.#stored[0] !== undefined) return;
+    checkSize(kept.length + added.length);
+    await this.#store([...kept, ...added]);
   }
 
   async #store(hashes: readonly string[]): Promise<void> {
@@ -87,6 +100,15 @@ export function deleteLedger(cluster: Cluster, mirror: string): Promise<void> {
       .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
     if (removals.length > 0) await alterConfigs(cluster, CLUSTER_DEFAULTS, removals);
   });
+}
+
+function checkSize(entries: number): void {
+  if (entries <= MAX_ENTRIES) return;
+  throw new KafkaError('POLICY_VIOLATION', `a mirror copies at most ${MAX_ENTRIES} ACLs, groups, subjects and schemas`);
+}
+
+function schemaHashOf(identity: string): string {
+  return SCHEMA_MARK + hashOf(identity);
 }
 
 function hashOf(item: string): string {

@@ -12,13 +12,12 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
-import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { runInSlices } from '../copy/limits.ts';
-import { type SchemaSelection, selectSchemas } from '../copy/schema-selection.ts';
+import type { SchemaSelection } from '../copy/schema-selection.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
@@ -27,6 +26,7 @@ import { type MirrorDefinition, selectsTopic } from './definition.ts';
 import { syncGroups } from './group-sync.ts';
 import { Ledger } from './ledger.ts';
 import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
+import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
 
 /**
  * How long records or a topic must be missing from the source before the mirror concludes that they are gone. The delay
@@ -36,6 +36,8 @@ export const DOUBT_MS = 30_000;
 /** The source decides how many partitions it has, and each costs the brokers memory and files. */
 const MAX_PARTITIONS = 20_000;
 const MAX_START_OFFSETS = 2000;
+/** The default of `max.message.bytes`, and the most that a batch adds to its only record. */
+const [DEFAULT_BATCH_BYTES, BATCH_OVERHEAD_BYTES] = [1_048_588, 100];
 
 /** A topic in the destination cluster, with its config overrides. */
 export interface LocalTopic {
@@ -71,7 +73,7 @@ export class MetadataSync {
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
-  /** The result of the last schema sync, which holds for as long as neither registry has new records. */
+  /** The result of the last schema sync, which holds for as long as the registries' end offsets and batch limit do. */
   #schemas:
     | ({ readonly endOffsets: string; readonly subjects: number } & Pick<SchemaSelection, 'notCopied' | 'omission'>)
     | undefined;
@@ -250,34 +252,33 @@ export class MetadataSync {
   }
 
   async #syncSchemas(topic: string, { problems, notes, copied }: SyncResult): Promise<void> {
-    const { source, destination, localSchemasTopic, definition } = this.#options;
+    const { source, destination, localSchemasTopic, definition, localTopic } = this.#options;
     const sourceEnd = await endOffsetOf(source, topic);
     if (sourceEnd === undefined) {
       for (const name of await forbiddenTopics(source, [topic]))
         notes.push(`schemas are not copied, because the source's user lacks DESCRIBE on ${name}`);
       return;
     }
-    const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)}`;
+    const batchBytes = Number(localTopic(localSchemasTopic)?.configs.get('max.message.bytes') ?? DEFAULT_BATCH_BYTES);
+    const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)} ${batchBytes}`;
     if (endOffsets !== this.#schemas?.endOffsets) {
       const ledger = this.#ledger;
-      const item = (identity: string): string => JSON.stringify(['schema', identity]);
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
       const scope = {
         selectsTopic: isWhole ? undefined : selectsTopic(definition),
         // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
-        isCopy: (identity: string) => ledger.has(item(identity)),
+        isCopy: (identity: string) => ledger.hasSchema(identity),
         copiesMode: false,
+        maxRecordBytes: batchBytes - BATCH_OVERHEAD_BYTES,
       };
-      const records = await readSchemas(source, topic);
-      let selection!: SchemaSelection;
-      const select = async (local: readonly SchemaRecord[]) => {
-        selection = await runInSlices(source, selectSchemas(records, local, scope));
-        await ledger.add(selection.copies.map(item));
-        return selection.records;
+      const ports: SchemaSyncPorts = {
+        readSource: () => readSchemas(source, topic),
+        add: (select, beforeAppend) =>
+          addSchemas(destination, select, localSchemasTopic, beforeAppend && { beforeAppend }),
+        setCopies: (identities) => ledger.setSchemas(identities),
+        run: (steps) => runInSlices(source, steps),
       };
-      await addSchemas(destination, select, localSchemasTopic);
-      const { subjects, released, conflict, notCopied, omission } = selection;
-      await ledger.remove(released.map(item));
+      const { subjects, conflict, notCopied, omission } = await syncSchemas(ports, scope);
       if (conflict !== undefined) throw conflict;
       this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
     }

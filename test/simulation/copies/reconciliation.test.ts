@@ -259,6 +259,27 @@ it('a copied subject keeps following a source that has compacted away one of its
   expect(await world.finish(readSchemas(fresh.cluster))).toEqual([first, second, ...later, softDeleted(second)]);
 });
 
+it('a failed append reserves the IDs, and gives the source no right to a schema that is registered later', async () => {
+  const { world, old, fresh } = await start();
+  const place = { topic: '_schemas', partition: 0 };
+  const own = schema('pay-value', 1);
+  // Each record fits, but their batch does not.
+  const source = [own, schema('a', 6, { schema: 'a'.repeat(700) }), schema('b', 7, { schema: 'b'.repeat(700) })];
+  await register(world, old, source);
+  await world.finish(ensureTopic(fresh.cluster, { name: '_schemas', configs: { 'max.message.bytes': '1000' } }));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([reservation(7)]);
+  await world.finish(appendAt(fresh.cluster, place, 1, [own]));
+  const tombstones = source.map(({ key }) => ({ key, value: null }));
+  const [large, small] = [schema('c', 8, { schema: 'c'.repeat(1000) }), schema('d', 9)];
+  await world.finish(appendAt(old.cluster, place, 3, [...tombstones, large, small]));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([reservation(7), own, small]);
+});
+
 it('a source cannot delete a subject that this cluster registers during a sync', async () => {
   const { world, old, fresh } = await start();
   const place = { topic: '_schemas', partition: 0 };
@@ -266,14 +287,12 @@ it('a source cannot delete a subject that this cluster registers during a sync',
   await register(world, old, [copied]);
   await world.mirror(old, fresh);
   await world.run(8000);
-  const { add } = Ledger.prototype;
+  const { setSchemas } = Ledger.prototype;
   let isRegistered = false;
   // Subjects are added to the ledger after they are selected, and before their records are appended.
-  const spy = vi.spyOn(Ledger.prototype, 'add').mockImplementation(async function (this: Ledger, items) {
-    const all = [...items];
-    if (!isRegistered && all.some((item) => item.startsWith('["schema"')))
-      isRegistered = await appendAt(fresh.cluster, place, 1, [own]);
-    return add.call(this, all);
+  const spy = vi.spyOn(Ledger.prototype, 'setSchemas').mockImplementation(async function (this: Ledger, identities) {
+    if (!isRegistered) isRegistered = await appendAt(fresh.cluster, place, 1, [own]);
+    return setSchemas.call(this, identities);
   });
   onTestFinished(() => spy.mockRestore());
   await world.finish(appendAt(old.cluster, place, 1, [deletion('pay-value')]));
