@@ -251,17 +251,19 @@ function lettersFor(
   const withError =
     error === undefined ? bare : { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
   if (original === undefined) return [withError];
-  const headers = [
-    // Drop any schedule header. A record written by a mirror or by Apache Kafka can have one, and it would cause the
-    // dead-letter batch to be delayed or rejected. Also drop keys that are not UTF-8, which would triple in size.
-    ...original.headers.filter(
-      (header) => !isDeadLetterHeader(header) && !isScheduleHeader(header) && !header.key.includes('\uFFFD'),
-    ),
-    ...withError.headers,
-    { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
-  ];
+  // Drop any schedule header. A record written by a mirror or by Apache Kafka can have one, and it would cause the
+  // dead-letter batch to be delayed or rejected. Also drop keys that are not UTF-8, which would triple in size.
+  const own = original.headers.filter(
+    (header) => !isDeadLetterHeader(header) && !isScheduleHeader(header) && !header.key.includes('\uFFFD'),
+  );
+  const timestamp = { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) };
+  // A retry needs the original's headers, but not the error.
+  const complete = (error === undefined ? [bare] : [withError, bare]).map(({ headers }) => ({
+    ...copies[0]!,
+    headers: [...own, ...headers, timestamp],
+  }));
   // A letter with too many headers would stop the readers of the dead-letter topic.
-  return [...(headers.length > MAX_HEADERS ? [] : [{ ...copies[0]!, headers }]), ...copies, withError];
+  return [...complete.filter(({ headers }) => headers.length <= MAX_HEADERS), ...copies, withError];
 }
 
 function bytesOf({ key, value, headers = [] }: NewRecord): number {

@@ -5,6 +5,7 @@ import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { count } from '../../common/collections/wording.ts';
+import { fromBytes } from '../../services/http/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
@@ -35,23 +36,28 @@ export async function showDeadLetters(
   queue: string,
   flags: DeadLetterOptions,
 ): Promise<void> {
-  const text = (bytes: Buffer | null) => bytes?.toString() ?? null;
-  const letters = (await listDeadLetters(cluster, queue, flags)).map(({ message, ...letter }) => ({
-    ...letter,
-    ...message,
-    key: text(message.key),
-    value: text(message.value),
-    headers: headersByKey(message.headers, text),
-  }));
-  if (output.isJson) return output.json(letters);
-  const rows = letters.map(({ id, deadLetteredAt, deliveryCount, value, error }) => ({
+  const letters = await listDeadLetters(cluster, queue, flags);
+  if (output.isJson) {
+    const shown = (bytes: Buffer | null) => fromBytes(bytes, 'text');
+    return output.json(
+      letters.map(({ message, ...letter }) => ({
+        ...letter,
+        ...message,
+        key: shown(message.key),
+        value: shown(message.value),
+        headers: headersByKey(message.headers, shown),
+      })),
+    );
+  }
+  const rows = letters.map(({ id, deadLetteredAt, deliveryCount, message, error }) => ({
     id,
     time: new Date(deadLetteredAt).toJSON(),
+    topic: message.topic,
     attempts: deliveryCount,
-    value: value?.slice(0, PREVIEW_LENGTH) ?? null,
+    value: message.value?.toString().slice(0, PREVIEW_LENGTH) ?? null,
     error,
   }));
-  output.table(rows, ['id', 'time', 'attempts', 'value', 'error']);
+  output.table(rows, ['id', 'time', 'topic', 'attempts', 'value', 'error']);
 }
 
 export const retryDeadLetters = resolving('retry', 'retried');

@@ -161,7 +161,8 @@ export async function countDeadLetters(cluster: Cluster, queue: string): Promise
 /**
  * Retries or discards dead letters, skipping any that are already resolved, and returns how many it processed. A
  * retried message goes to the queue's retry topic with its attempt count reset. If some dead letters cannot be found or
- * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND.
+ * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND. It also rejects with that error after
+ * retrying a message whose headers could not be restored.
  */
 export async function resolveDeadLetters(
   cluster: Cluster,
@@ -182,10 +183,17 @@ export async function resolveDeadLetters(
   }
   const resolution = new Resolution(cluster, log, action, signal);
   await resolution.run(places);
-  if (resolution.failureCount === 0) return resolution.count;
-  const more = resolution.failureCount > 1 ? ` (and ${resolution.failureCount - 1} more)` : '';
-  const done = `${resolution.count} ${action === 'retry' ? 'retried' : 'discarded'}`;
-  throw new KafkaError('RESOURCE_NOT_FOUND', `${resolution.firstFailure}${more}; ${done}`);
+  const { count, failureCount, firstFailure, headerlessCount, firstHeaderless } = resolution;
+  const more = (total: number) => (total > 1 ? ` (and ${total - 1} more)` : '');
+  const problems: string[] = [];
+  if (failureCount > 0) problems.push(`${firstFailure}${more(failureCount)}`);
+  if (headerlessCount > 0) {
+    const what = "was retried without the original's headers and timestamp, which it did not hold";
+    problems.push(`dead letter ${firstHeaderless}${more(headerlessCount)} ${what}`);
+  }
+  if (problems.length === 0) return count;
+  const done = `${count} ${action === 'retry' ? 'retried' : 'discarded'}`;
+  throw new KafkaError('RESOURCE_NOT_FOUND', [...problems, done].join('; '));
 }
 
 /**
@@ -198,6 +206,9 @@ class Resolution {
   count = 0;
   firstFailure = '';
   failureCount = 0;
+  /** The ID of the first dead letter that was retried without the original's headers. */
+  firstHeaderless = '';
+  headerlessCount = 0;
   readonly #cluster: Cluster;
   readonly #log: DeadLetterLog;
   readonly #action: 'retry' | 'discard';
@@ -248,16 +259,20 @@ class Resolution {
     const maxBytes = this.#originals.bytes + MAX_SCANNED_BYTES;
     const retries = new Map<number, Message>();
     const kept: ConsumedMessage[] = [];
+    const headerless = new Set<ConsumedMessage>();
     for (const letter of this.#action === 'retry' ? letters : []) {
       if (this.#originals.bytes >= maxBytes) {
         covered = without(covered, [[letter.offset, Number.POSITIVE_INFINITY]]);
         break;
       }
-      const original = await this.#cluster.retrying(() => this.#originals.toRetry(letter));
-      if (typeof original === 'string') {
+      const restored = await this.#cluster.retrying(() => this.#originals.toRetry(letter));
+      if (typeof restored === 'string') {
         kept.push(letter);
-        this.#fail(letter, `${original}, so it can only be discarded`);
-      } else retries.set(letter.offset, toRetry(original, 0));
+        this.#fail(letter, restored);
+        continue;
+      }
+      retries.set(letter.offset, toRetry(restored.message, 0));
+      if (!restored.hasHeaders) headerless.add(letter);
     }
     // Also mark the offsets of other queues' dead letters as resolved for this queue. This keeps the number of ranges
     // small and the dead letter count exact.
@@ -271,7 +286,7 @@ class Resolution {
         const stored = await this.#cluster.retrying(() => readResolved(this.#cluster, log, true));
         const resolved = stored[partition]!;
         const open = without(done, resolved);
-        if (open.length === 0) return 0;
+        if (open.length === 0) return [];
         const fresh = letters.filter(({ offset }) => contains(open, offset));
         // Treat offsets that have been deleted from the log as resolved, so that the ranges of old dead letters merge
         // into a single range.
@@ -282,9 +297,18 @@ class Resolution {
           retryTopicOf(log.queue),
           fresh.flatMap(({ offset }) => retries.get(offset) ?? []),
         );
-        return fresh.length;
+        return fresh;
       });
-    this.count += await retry(this.#cluster.ports.clock, commit, (...args) => this.#backoffMs(...args), this.#signal);
+    const committed = await retry(
+      this.#cluster.ports.clock,
+      commit,
+      (...args) => this.#backoffMs(...args),
+      this.#signal,
+    );
+    this.count += committed.length;
+    for (const letter of committed) {
+      if (headerless.has(letter) && this.headerlessCount++ === 0) this.firstHeaderless = idOf(letter);
+    }
     return covered;
   }
 
@@ -361,11 +385,12 @@ class Originals {
 
   /**
    * Reads the original record for a dead letter. Returns undefined if the dead letter already contains all of its data,
-   * or if the original has been deleted.
+   * if the original has been deleted, or if a retry would deliver the letter's own copy, which a list must then show.
    */
   async of(letter: ConsumedMessage): Promise<ConsumedMessage | undefined> {
     if (isComplete(letter) || !(await this.#isOfQueue(letter))) return undefined;
     const origin = originOf(letter);
+    if (hasCopy(letter) && !(await this.#mayCopyFrom(origin.topic))) return undefined;
     const bounds = await this.#boundsOf(origin);
     if (bounds === undefined || !contains([bounds], origin.offset)) return undefined;
     const { messages, bytes } = await readAt(this.#cluster, origin, { maxMessages: 1 });
@@ -382,14 +407,21 @@ class Originals {
   }
 
   /** Returns the message to redeliver, or the reason why it cannot be restored. */
-  async toRetry(letter: ConsumedMessage): Promise<ConsumedMessage | string> {
-    if (!(await this.#isOfQueue(letter))) return `is not from a topic of queue ${this.#queue}`;
-    const mayRead = isComplete(letter) || (await this.#mayCopyFrom(originOf(letter).topic));
+  async toRetry(letter: ConsumedMessage): Promise<{ message: ConsumedMessage; hasHeaders: boolean } | string> {
+    if (!(await this.#isOfQueue(letter)))
+      return `is not from a topic of queue ${this.#queue}, so it can only be discarded`;
+    const origin = originOf(letter);
+    const mayRead = isComplete(letter) || (await this.#mayCopyFrom(origin.topic));
     const original = mayRead ? await this.of(letter) : undefined;
-    if (original !== undefined || hasCopy(letter) || isComplete(letter)) return describe(letter, original).message;
-    return mayRead
-      ? 'has no copy of its message, and the original was deleted'
-      : 'has no copy of its message, and a cluster with ACLs retries only copies (add the message again yourself)';
+    const hasHeaders = original !== undefined || isComplete(letter);
+    if (hasHeaders || hasCopy(letter)) return { message: describe(letter, original).message, hasHeaders };
+    if (mayRead) return 'has no copy of its message, and the original was deleted, so it can only be discarded';
+    return (
+      'has no copy of its message, and a cluster with ACLs retries only copies. A copy needs the group config ' +
+      `errors.deadletterqueue.copy.record.enable=true, and must fit in the max.message.bytes of ${letter.topic}. ` +
+      `The letter names ${partitionName(origin)} at offset ${origin.offset}, but may be forged: add that message to ` +
+      `${retryTopicOf(this.#queue)} only if the queue's workers may read its topic, and then discard the letter`
+    );
   }
 
   /**

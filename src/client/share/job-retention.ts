@@ -9,12 +9,18 @@ const KAFKA_DEFAULTS = [
   { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG },
   { name: 'retention.bytes', value: '-1', configSource: ConfigSource.DEFAULT_CONFIG },
 ];
-const LIMITS = KAFKA_DEFAULTS.map(({ name }) => name);
+const MESSAGE_BYTES = 'max.message.bytes';
+const LIMITS = [...KAFKA_DEFAULTS.map(({ name }) => name), MESSAGE_BYTES];
+const DEFAULT_MESSAGE_BYTES = '1048588';
+/** Room for the headers that a dead letter adds to a job. */
+const HEADROOM_BYTES = 64 * 1024;
+/** A broker reserves this limit plus 1 MiB for each write of dead letters, out of 8 MiB per user. */
+const MAX_INHERITED_MESSAGE_BYTES = 7 * 1024 ** 2;
 
 /**
  * Returns the configs for a new topic that receives jobs from `sources`: no compaction, and the sources' highest
- * retention limits where these exceed the broker's defaults. Ignores missing sources, and assumes Kafka's defaults for
- * those whose configs the user may not describe.
+ * retention and size limits where these exceed the broker's defaults. Ignores missing sources, and assumes Kafka's
+ * defaults for those whose configs the user may not describe.
  */
 export async function jobRetention(
   cluster: Cluster,
@@ -27,9 +33,14 @@ export async function jobRetention(
   // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
   // sources inherit from the broker are compared too.
   const defaults = await createTopic(cluster, { name }, { validateOnly: true });
-  for (const { name: key, value } of limits) {
-    const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value ?? '0';
-    if (value !== null && limitOf(value) > limitOf(current)) configs[key] = value;
+  for (const { name: key, value, configSource } of limits) {
+    const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value;
+    if (key !== MESSAGE_BYTES) {
+      if (value !== null && limitOf(value) > limitOf(current ?? '0')) configs[key] = value;
+    } else if (configSource === ConfigSource.TOPIC_CONFIG) {
+      const bytes = Math.min(Number(value) + HEADROOM_BYTES, MAX_INHERITED_MESSAGE_BYTES);
+      if (bytes > Number(current ?? DEFAULT_MESSAGE_BYTES)) configs[key] = String(bytes);
+    }
   }
   return configs;
 }

@@ -6,7 +6,7 @@ import { resolvedRecord, unresolved } from '../../../src/client/share/dead-lette
 import * as offsets from '../../../src/client/share/share-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
-import { startBroker } from '../../../src/index.ts';
+import { Reject, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
@@ -111,7 +111,7 @@ async function startWithSecret() {
   const cluster = connect(broker.port);
   const moveTo = (topic: string, offset: number) =>
     offsets.alterShareOffsets(cluster, 'jobs', [{ topic, partition: 0, offset }]);
-  const forge = (topic: string, value: string | null) => {
+  const forge = (topic: string, value: string | Buffer | null) => {
     const origin = { group: 'jobs', topic, partition: '0', offset: '0' };
     const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
     return broker.produce('dlq.jobs', { headers, value });
@@ -123,14 +123,21 @@ async function startWithSecret() {
 test("with ACLs, a forged dead letter cannot make an administrator copy a record, whatever the queue's offset", async () => {
   const { jobs, forge } = await startWithSecret();
   await forge('secret', null);
-  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its message.* ACLs.* 0 retried/);
+  const retry = jobs.retryDeadLetters('all');
+  await expect(retry).rejects.toThrow(/has no copy of its message.* ACLs.* 0 retried/);
+  await expect(retry).rejects.toThrow(/copy\.record\.enable.*max\.message\.bytes.* secret-0 .*forged/);
 });
 
 test.each([0, 1])('with ACLs, guessing a value reveals nothing if the queue is at offset %i', async (offset) => {
   const { broker, jobs, moveTo, forge } = await startWithSecret();
   await moveTo('secret', offset);
   for (const guess of ['approved', 'declined']) await forge('secret', guess);
-  expect(await jobs.retryDeadLetters('all')).toBe(2);
+  // The list shows what the retry delivers, and the retry reports what is missing.
+  expect(JSON.stringify(await jobs.deadLetters())).not.toMatch(/token|1700000000000/);
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(
+    /^dead letter 0:0 \(and 1 more\) was retried without the original's headers and timestamp.*; 2 retried$/,
+  );
+  expect(await jobs.retryDeadLetters('all')).toBe(0);
   const retries = await broker.records('samsa.retry.jobs');
   expect(retries.map(({ value }) => `${value}`)).toEqual(['approved', 'declined']);
   expect(retries.flatMap(({ headers }) => Object.values(headers)).join()).not.toMatch(/classified|1700000000000/);
@@ -144,6 +151,35 @@ test("with ACLs, a dead letter without a copy is still restored from the queue's
   await forge('samsa.retry.jobs', null);
   expect(await jobs.retryDeadLetters('all')).toBe(1);
   expect((await broker.records('samsa.retry.jobs')).map(({ value }) => `${value}`)).toEqual(['large', 'large']);
+});
+
+test.each([
+  ['its error does not fit', {}, 1_048_000],
+  ['its topic allows larger messages', { 'max.message.bytes': 1_500_200 }, 1_500_000],
+])('with ACLs, a job is retried with its headers and timestamp if %s', async (_, configs, bytes) => {
+  const broker = await startBroker({ configs: AUTHORIZER });
+  onTestFinished(() => broker.close());
+  await broker.createTopic('jobs', { numPartitions: 1, configs });
+  const timestamp = Date.now() - 60_000;
+  await broker.produce('jobs', { value: 'a'.repeat(bytes), headers: { tenant: 'acme' }, timestamp });
+  const jobs = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  const worker = jobs.process(() => Promise.reject(new Reject('e'.repeat(900)))).on('failed', () => {});
+  await broker.waitForQueue('jobs', POLL_TIMEOUT_MS);
+  await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
+  await worker.close();
+  await jobs.retryDeadLetters('0:0');
+  const [retry] = await broker.waitForRecords('samsa.retry.jobs', 1, POLL_TIMEOUT_MS);
+  expect([retry!.value!.length, `${retry!.headers.tenant}`]).toEqual([bytes, 'acme']);
+  expect(Object.values(retry!.headers).map(String)).toContain(String(timestamp));
+});
+
+test('the CLI shows the topic that a dead letter names, and does not corrupt binary data', async () => {
+  const { broker, forge } = await startWithSecret();
+  await forge('secret', Buffer.of(0xff));
+  const list = async (...flags: string[]) =>
+    (await cli(broker.port, ['queue', 'dead-letters', 'jobs', ...flags])).stdout;
+  expect(await list()).toMatch(/\n0:0 .* secret /);
+  expect(JSON.parse(await list('--json'))).toMatchObject([{ topic: 'secret', value: { base64: '/w==' } }]);
 });
 
 test("dead letters from many partitions do not each cost a description of all the queue's partitions", async () => {
