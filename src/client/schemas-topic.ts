@@ -30,6 +30,8 @@ export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): Schem
   return { key: HIGHEST_IDS_KEY, value: JSON.stringify({ highestIds: Object.fromEntries(highestIds) }) };
 }
 
+/** Every broker holds the registry in memory, and whoever may register schemas can also produce to its topic. */
+export const MAX_REGISTRY_BYTES = 128 * 1024 ** 2;
 export const MAX_REFERENCES = 1000;
 export const MAX_REFERRING_CONTEXT_CHARS = 255;
 
@@ -45,9 +47,9 @@ export function exceedsReferenceLimits(subject: string, { length }: readonly unk
 
 const MAX_REPLICAS = 3;
 
-export async function createSchemasTopic(cluster: Cluster, name: string): Promise<void> {
+export async function createSchemasTopic(cluster: Cluster, name: string, extraConfigs = {}): Promise<void> {
   const replicationFactor = Math.min(MAX_REPLICAS, (await cluster.metadata([])).brokers.length);
-  const configs = { 'cleanup.policy': 'compact' };
+  const configs = { 'cleanup.policy': 'compact', ...extraConfigs };
   const created = await createTopic(cluster, { name, numPartitions: 1, replicationFactor, configs });
   if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created, `CreateTopics for ${name}`);
 }

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
 import { addSchemas, readSchemas, SchemaCollector } from '../../src/admin/copy/schemas.ts';
-import type { SchemaRecord } from '../../src/client/schemas-topic.ts';
+import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
-import { startNode } from './backup/support.ts';
+import { startNode, temporaryDirectory } from './backup/support.ts';
 
 const record = (key: object, value: object | null) => ({
   key: JSON.stringify(key),
@@ -141,12 +141,12 @@ test('a key that is not UTF-8 is recognized after it was copied', () => {
 });
 
 test.each([
-  ['more than 15000 records', 15_000, { key: '', value: null }],
+  ['more than 60000 records', 60_000, { key: '', value: null }],
   ['a record of more than 2 MiB', 0, { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) }],
-  ['more than 16 MiB of text', 16, { key: '', value: 'a'.repeat(1024 ** 2) }],
-  ['more than 16 MiB of text', 8, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
-  ['more than 4 MiB of keys and names', 256, { key: `€${'a'.repeat(8189)}`, value: null }],
-  ['more than 4 MiB of keys and names', 16, refersTo(`:.${'x'.repeat(248)}:a`, 1000)],
+  ['more than 40 MiB of text', 40, { key: '', value: 'a'.repeat(1024 ** 2) }],
+  ['more than 40 MiB of text', 20, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
+  ['more than 8 MiB of keys and names', 512, { key: `€${'a'.repeat(8189)}`, value: null }],
+  ['more than 8 MiB of keys and names', 33, refersTo(`:.${'x'.repeat(248)}:a`, 1000)],
 ])('a registry with %s is refused', (excess, fitting, each) => {
   expect(collected(Array(fitting).fill(each))).toHaveLength(fitting);
   expect(() => collected(Array(fitting + 1).fill(each))).toThrow(`_schemas has ${excess}`);
@@ -154,13 +154,47 @@ test.each([
 
 test('the limit applies to the local records plus the bytes that a copy appends', async () => {
   const { cluster } = await startNode();
-  // Each character takes three bytes, which count twice, so 5 of these records take 10 MiB, and 9 take 17 MiB.
+  // Each character takes three bytes, which count twice, so 17 of these records take 32 MiB, and 21 take just over 40 MiB.
   const value = '\ufffd'.repeat(333_333);
-  const records = Array.from({ length: 9 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
+  const records = Array.from({ length: 21 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
   await addSchemas(cluster, () => records.slice(0, 4));
   for (const validateOnly of [true, false])
     await expect(addSchemas(cluster, () => records.slice(4), '_schemas', { validateOnly })).rejects.toThrow(
-      'more than 16 MiB of text',
+      'more than 40 MiB of text',
     );
   expect(await readSchemas(cluster)).toHaveLength(4);
+});
+
+test('a mirror has room for 50,000 ordinary schemas', () => {
+  const { key } = schema('com.example.orders-12345-value', 1);
+  const value = JSON.stringify({ ...JSON.parse(schema('a', 1).value!), schema: 'a'.repeat(500), deleted: false });
+  expect(collected(Array(50_000).fill({ key, value }))).toHaveLength(50_000);
+});
+
+test('a restore takes a schema that is too large for a mirror, or else reserves its ID', async () => {
+  const directory = temporaryDirectory();
+  const large = record(JSON.parse(schema('b', 7).key), { id: 7, schema: 'a'.repeat(2 * 1024 ** 2) });
+  const old = await startNode({ topics: { orders: 1 } });
+  await createSchemasTopic(old.cluster, '_schemas', { 'max.message.bytes': '3000000' });
+  await old.broker.produce('_schemas', [OWN, large]);
+  expect(await old.json('backup', '--to', directory)).toMatchObject({ warnings: [] });
+  await old.json('restore', '--from', directory, '--topics', 'orders', '--rename', 'orders=copy');
+  const fresh = await startNode();
+  expect(await fresh.json('restore', '--from', directory)).toMatchObject({ schemaRecords: 2 });
+
+  const small = await startNode();
+  await createSchemasTopic(small.cluster, '_schemas');
+  expect((await small.run('restore', '--from', directory)).stderr).toContain('Raise max.message.bytes');
+  expect(await readSchemas(small.cluster)).toEqual([OWN, highest({ '.': 7 })]);
+});
+
+test('a restore with --no-schemas reserves the IDs, but neither lowers nor exhausts them', async () => {
+  const directory = temporaryDirectory();
+  const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  await addSchemas(old.cluster, () => [schema('a', 7), schema('b', 2 ** 31 - 1), highest({ '.x': 2, '.y': 3 })]);
+  await addSchemas(fresh.cluster, () => [highest({ '.x': 5 })]);
+  await old.json('backup', '--to', directory);
+  await fresh.json('restore', '--from', directory, '--no-schemas', '--dry-run');
+  await fresh.json('restore', '--from', directory, '--no-schemas');
+  expect(await readSchemas(fresh.cluster)).toEqual([highest({ '.x': 5 }), highest({ '.x': 5, '.': 7, '.y': 3 })]);
 });

@@ -8,7 +8,7 @@ import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { deletedBefore } from '../copy/account.ts';
 import { aclKey, isPattern } from '../copy/acls.ts';
-import { SchemaCollector } from '../copy/schemas.ts';
+import { COMMAND_LIMITS, type RecordVisitor, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import {
   type Archive,
@@ -105,13 +105,22 @@ export async function schemaRecordsIn(
   signal: AbortSignal,
   select = (batch: BatchView): BatchView | undefined => batch,
 ): Promise<SchemaRecord[]> {
-  const collector = new SchemaCollector(source.topic);
+  const collector = new SchemaCollector(source.topic, COMMAND_LIMITS);
+  await visitRecords(source, signal, (record) => collector.add(record), select);
+  return collector.records;
+}
+
+export async function visitRecords(
+  source: SourcePartition,
+  signal: AbortSignal,
+  visit: RecordVisitor,
+  select = (batch: BatchView): BatchView | undefined => batch,
+): Promise<void> {
   for await (const chunk of readBatches(source, 0, () => {}, signal)) {
     for (const batch of chunk.flatMap((each) => select(each) ?? [])) {
-      for (const record of batch.isControl ? [] : records(batch)) collector.add(record);
+      for (const record of batch.isControl ? [] : records(batch)) visit(record);
     }
   }
-  return collector.records;
 }
 
 interface BackupChoice {

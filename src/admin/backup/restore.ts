@@ -43,8 +43,9 @@ import {
 } from '../copy/group-offsets.ts';
 import { totalLimit } from '../copy/limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
+import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
-import { addSchemas, readSchemas } from '../copy/schemas.ts';
+import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf } from '../copy/schemas.ts';
 import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
@@ -75,6 +76,7 @@ import {
   type SourceTopic,
   schemaRecordsIn,
   stateAt,
+  visitRecords,
 } from './restore-source.ts';
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
@@ -185,7 +187,14 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
   const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
   const groupConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
-  const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account);
+  const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account).catch(
+    async (failure: unknown) => {
+      // Some of the schemas may have been written, and the next run needs the IDs of the others.
+      if (isTooLarge(failure)) await reserveArchivedIds(cluster, source, options, account);
+      throw failure;
+    },
+  );
+  if (options.schemasTopic === null) await reserveArchivedIds(cluster, source, options, account);
   if (options.dryRun !== true) {
     signal.throwIfAborted();
     if (!isPromoting) {
@@ -419,8 +428,11 @@ async function planRestore(
   // If the original schema registry still exists, it is newer than the backup, and schemas that were deleted since then
   // must stay deleted.
   const registry = options.schemasTopic === null ? undefined : source.topics.findLast(({ role }) => role === 'schemas');
-  const skipsSchemas =
-    registry === undefined || (topicIds.has(registry.topicId) && (await readSchemas(cluster, schemasTopic)).length > 0);
+  const original =
+    registry && topicIds.has(registry.topicId)
+      ? await cluster.retrying(() => offsetRangeOf(cluster, schemasTopic))
+      : undefined;
+  const skipsSchemas = registry === undefined || (original !== undefined && original.start < original.end);
   if (skipsSchemas && source.topics.some(({ role }) => role === 'schemas')) {
     const reason = registry === undefined ? 'of --no-schemas' : 'the original registry still exists';
     account.note(`schemas are not restored, because ${reason}`);
@@ -592,7 +604,27 @@ async function restoreSchemas(
       account.omit(omission);
     return records;
   };
-  return addSchemas(cluster, select, schemasTopic ?? SCHEMAS_TOPIC, { validateOnly: dryRun === true });
+  return addSchemas(cluster, select, schemasTopic ?? SCHEMAS_TOPIC, {
+    validateOnly: dryRun === true,
+    limits: COMMAND_LIMITS,
+  });
+}
+
+/** Keeps the IDs of archived schemas that are not restored from being given to other schemas. */
+async function reserveArchivedIds(
+  cluster: Cluster,
+  source: RestoreSource,
+  { schemasTopic, signal, dryRun }: RestoreOptions,
+  account: Account,
+): Promise<void> {
+  const log = source.topics.findLast(({ role }) => role === 'schemas')?.partitions[0];
+  if (log === undefined || dryRun === true) return;
+  await reserveSchemaIds(cluster, schemasTopic ?? SCHEMAS_TOPIC, (visit) => visitRecords(log, signal, visit)).catch(
+    (failure: Error) => {
+      signal.throwIfAborted();
+      account.warn(`the IDs of the archived schemas may be given to other schemas: ${failure.message}`);
+    },
+  );
 }
 
 /** A partition without uploaded segments leaves no trace in the bucket, but a transaction may have written to it. */

@@ -74,11 +74,11 @@ type ContextId = readonly [context: string, id: number];
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Each permanent deletion writes the highest ID of every context in one record, which must fit in a batch. */
-const MAX_CONTEXTS_BYTES = 512 * 1024;
+export const MAX_CONTEXTS_BYTES = 512 * 1024;
 /** The bytes that this record needs for a context, in addition to its name. */
 const CONTEXT_BYTES = 12;
 /** The length of a copied subject with its context, or of a context. */
-const MAX_NAME_CHARS = 1000;
+export const MAX_NAME_CHARS = 1000;
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
 /** Takes the records of two `SchemaCollector`s. Yields after each, because parsing a registry can take seconds. */
@@ -107,6 +107,7 @@ export function* selectSchemas(
   const selected = yield* withReferences([...latest.values()], (subject) => isSelected(subject, selectsTopic));
   yield;
   const refused = new Set(source);
+  yield;
   for (const { record } of entries) refused.delete(record);
   const { lost, ids: refusedIds } = yield* schemasAmong(refused, source);
   const needed = new Set([...lost].filter((subject) => isSelected(subject, selectsTopic)));
@@ -122,7 +123,11 @@ export function* selectSchemas(
   const changes: Entry[] = [];
   let conflict: KafkaError | undefined;
   yield;
-  const localIds = new Map(versions.map((each) => [idOf(each), each.schema!.content]));
+  const localIds = new Map<string, string>();
+  for (const each of versions) {
+    localIds.set(idOf(each), each.schema!.content);
+    yield;
+  }
   for (const [slot, entry] of latest) {
     yield;
     const { type, subject, version, context, schema, record } = entry;
@@ -161,7 +166,11 @@ export function* selectSchemas(
   }
   if (conflict !== undefined || reservesOnly) changes.length = 0;
 
-  const result = new Map([...local, ...changes.map((each) => [each.slot, each] as const)]);
+  const result = new Map(local);
+  for (const each of changes) {
+    result.set(each.slot, each);
+    yield;
+  }
   const [following, subjects] = [new Set<string>(), new Set<string>()];
   for (const [slot, entry] of result) {
     yield;
@@ -248,14 +257,23 @@ function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, E
       state.set(slot, { ...entry, record: { key: record.key, value } });
     } else state.set(slot, entry);
   }
-  return new Map([...state].reverse());
+  const ordered = new Map<string, Entry>();
+  for (const entry of [...state.values()].reverse()) {
+    ordered.set(entry.slot, entry);
+    yield;
+  }
+  return ordered;
 }
 
 /** Returns the subjects that still have a schema among the refused records, and all valid IDs in those records. */
 function* schemasAmong(refused: ReadonlySet<SchemaRecord>, source: readonly SchemaRecord[]) {
   const lost = new Set<string>();
   const ids: ContextId[] = [];
-  const last = new Map(source.map((each) => [each.key, each]));
+  const last = new Map<string, SchemaRecord>();
+  for (const each of source) {
+    last.set(each.key, each);
+    yield;
+  }
   for (const record of refused) {
     yield;
     const key = fieldsOf(record.key);
@@ -300,7 +318,7 @@ function isValid({ key: keyText, value: valueText }: SchemaRecord, key: Fields, 
   }
 }
 
-function isId(value: unknown): value is number {
+export function isId(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= MAX_ID;
 }
 
@@ -340,10 +358,14 @@ function contextsOf(entries: Iterable<Entry>): string[] {
   );
 }
 
+export function bytesOfContext(context: string): number {
+  return CONTEXT_BYTES + Buffer.byteLength(JSON.stringify(context));
+}
+
 function* checkContexts(known: ReadonlySet<string>, copied: readonly string[]): Generator<undefined, void> {
   let bytes = 0;
   for (const context of new Set([...known, ...copied])) {
-    bytes += CONTEXT_BYTES + Buffer.byteLength(JSON.stringify(context));
+    bytes += bytesOfContext(context);
     if (bytes > MAX_CONTEXTS_BYTES && !known.has(context)) {
       const excess = `the names of the schema contexts would take over ${MAX_CONTEXTS_BYTES / 1024} KiB in this cluster`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. Skip the schemas with --no-schemas`);
@@ -439,7 +461,7 @@ function hashOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('base64');
 }
 
-function contextOf(subject: string): string {
+export function contextOf(subject: string): string {
   return QUALIFIED.exec(subject)?.[1] ?? '.';
 }
 

@@ -11,6 +11,7 @@ import {
   appendAt,
   createSchemasTopic,
   exceedsReferenceLimits,
+  MAX_REGISTRY_BYTES,
   readFrom,
   type SchemaRecord,
 } from '../../client/schemas-topic.ts';
@@ -26,16 +27,26 @@ import { mapInSlices, runInSlices } from './limits.ts';
  */
 const BATCH_CHARS = 256 * 1024;
 const MIB = 1024 ** 2;
-// A copy holds the records of both registries in memory, and a mirror does so in a broker. These limits apply to each.
-const MAX_RECORDS = 15_000;
-/** Keys and values. Text that is not ASCII counts twice, because one such character doubles the size of a string. */
-const MAX_TEXT_BYTES = 16 * MIB;
-/** Keys, of which a copy holds several forms, and the context that each reference repeats. */
-const MAX_NAME_BYTES = 4 * MIB;
-/** A record is parsed in one step. */
-const MAX_RECORD_BYTES = 2 * MIB;
-/** As a `ScanBudget` counts, which also limits JSON values and headers. */
-const MAX_PARSED_BYTES = 40 * MIB;
+/** A mirror holds the records of both registries in a broker's memory. These limits apply to each. */
+const MIRROR_LIMITS = {
+  records: 60_000,
+  /** Keys and values. Text that is not ASCII counts twice, because one such character doubles the size of a string. */
+  textBytes: 40 * MIB,
+  /** Keys, of which a copy holds several forms, and the context that each reference repeats. */
+  nameBytes: 8 * MIB,
+  /** A record is parsed in one step. */
+  recordBytes: 2 * MIB,
+  /** As a `ScanBudget` counts, which also limits JSON values and headers. Leaves room for this cluster's schemas. */
+  parsedBytes: 112 * MIB,
+};
+/** A backup or restore has its own process, so it takes whatever a registry can load. */
+export const COMMAND_LIMITS: typeof MIRROR_LIMITS = {
+  records: Number.POSITIVE_INFINITY,
+  textBytes: Number.POSITIVE_INFINITY,
+  nameBytes: Number.POSITIVE_INFINITY,
+  recordBytes: Number.POSITIVE_INFINITY,
+  parsedBytes: MAX_REGISTRY_BYTES,
+};
 const ADVICE = 'Compact that topic, or skip it with --no-schemas';
 
 const SUBJECT_TYPES: readonly unknown[] = ['SCHEMA', 'CONFIG', 'MODE', 'DELETE_SUBJECT', 'CLEAR_SUBJECT'];
@@ -47,15 +58,17 @@ const SUBJECT_TYPES: readonly unknown[] = ['SCHEMA', 'CONFIG', 'MODE', 'DELETE_S
 export class SchemaCollector {
   readonly records: SchemaRecord[] = [];
   readonly #topic: string;
+  readonly #limits: typeof MIRROR_LIMITS;
   readonly #budget: ScanBudget;
   readonly #spent = { records: 0, textBytes: 0, nameBytes: 0 };
   /** The offsets of the records whose `seq` is their offset. */
   readonly #sequenced = new Set<string>();
   readonly #lastVersions = new Map<string, number>();
 
-  constructor(topic: string) {
+  constructor(topic: string, limits = MIRROR_LIMITS) {
+    this.#limits = limits;
     this.#topic = topic;
-    this.#budget = new ScanBudget(topic, MAX_PARSED_BYTES, ADVICE);
+    this.#budget = new ScanBudget(topic, limits.parsedBytes, ADVICE);
   }
 
   add(record: Pick<Record, 'offset' | 'key' | 'value' | 'headers'>): void {
@@ -92,7 +105,6 @@ export class SchemaCollector {
 
   /**
    * Counts records as they will be appended, which can be three times their size at the source if they are not UTF-8.
-   * The limits are below what a registry can load, so a copy always leaves room for this cluster's own schemas.
    */
   *reserve(records: readonly SchemaRecord[]): Generator<undefined, void> {
     for (const { key, value } of records) {
@@ -106,16 +118,16 @@ export class SchemaCollector {
   #spend(record: Pick<Record, 'key' | 'value' | 'headers'>, lead: string, advice: string) {
     const { key, value } = record;
     const refusal = (excess: string) => new KafkaError('MESSAGE_TOO_LARGE', `${lead} ${excess}. ${advice}`);
-    const spent = this.#spent;
-    if ((key?.length ?? 0) + (value?.length ?? 0) > MAX_RECORD_BYTES)
-      throw refusal(`a record of more than ${MAX_RECORD_BYTES / MIB} MiB`);
-    if (++spent.records > MAX_RECORDS) throw refusal(`more than ${MAX_RECORDS} records`);
+    const [spent, limits] = [this.#spent, this.#limits];
+    if ((key?.length ?? 0) + (value?.length ?? 0) > limits.recordBytes)
+      throw refusal(`a record of more than ${limits.recordBytes / MIB} MiB`);
+    if (++spent.records > limits.records) throw refusal(`more than ${limits.records} records`);
     spent.textBytes += textBytes(key) + textBytes(value);
-    if (spent.textBytes > MAX_TEXT_BYTES) throw refusal(`more than ${MAX_TEXT_BYTES / MIB} MiB of text`);
+    if (spent.textBytes > limits.textBytes) throw refusal(`more than ${limits.textBytes / MIB} MiB of text`);
     try {
       this.#budget.spendOnJson(record);
     } catch {
-      throw refusal(`more than ${MAX_PARSED_BYTES / MIB} MiB of records after parsing`);
+      throw refusal(`more than ${limits.parsedBytes / MIB} MiB of records after parsing`);
     }
     const fields = key?.length ? fieldsOf(key.toString()) : {};
     const subject = typeof fields.subject === 'string' ? fields.subject : '';
@@ -123,7 +135,7 @@ export class SchemaCollector {
     const { references } = context && value ? fieldsOf(value.toString()) : { references: [] };
     const repeats = Array.isArray(references) && !exceedsReferenceLimits(subject, references) ? references.length : 0;
     spent.nameBytes += textBytes(key) + repeats * textBytes(Buffer.from(context ?? ''));
-    if (spent.nameBytes > MAX_NAME_BYTES) throw refusal(`more than ${MAX_NAME_BYTES / MIB} MiB of keys and names`);
+    if (spent.nameBytes > limits.nameBytes) throw refusal(`more than ${limits.nameBytes / MIB} MiB of keys and names`);
     return fields;
   }
 }
@@ -158,7 +170,7 @@ function canonicalKey({ keytype, subject, version, context }: ReturnType<typeof 
 
 /** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */
 export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Promise<SchemaRecord[]> {
-  return (await cluster.retrying(() => readTopic(cluster, topic)))?.collector.records ?? [];
+  return (await cluster.retrying(() => collect(cluster, topic))).collector.records;
 }
 
 /**
@@ -171,22 +183,21 @@ export function addSchemas(
   cluster: Cluster,
   select: (local: readonly SchemaRecord[]) => readonly SchemaRecord[] | Promise<readonly SchemaRecord[]>,
   topic = SCHEMAS_TOPIC,
-  { validateOnly = false, beforeAppend = async (): Promise<void> => {} } = {},
+  { validateOnly = false, limits = MIRROR_LIMITS, beforeAppend = async (): Promise<void> => {} } = {},
 ): Promise<number> {
   let added = 0;
   return cluster.retrying(async () => {
-    const found = await readTopic(cluster, topic);
-    const collector = found?.collector ?? new SchemaCollector(topic);
+    const { collector, endOffset } = await collect(cluster, topic, limits).catch((failure: unknown) => {
+      throw isTooLarge(failure) ? new KafkaError(failure.error, `this cluster's ${failure.message}`) : failure;
+    });
     const changes = await select(collector.records);
     await runInSlices(cluster, collector.reserve(changes));
     if (changes.length === 0 || validateOnly) return added + changes.length;
-    if (found === undefined) await createSchemasTopic(cluster, topic);
+    if (endOffset === undefined) await createSchemasTopic(cluster, topic, roomFor(changes));
     await beforeAppend();
-    let offset = found?.endOffset ?? 0;
+    let offset = endOffset ?? 0;
     for (const batch of inBatches(changes)) {
-      if (!(await appendAt(cluster, { topic, partition: 0 }, offset, batch))) {
-        throw new KafkaError('REQUEST_TIMED_OUT', `another client keeps writing to ${topic}; try again`);
-      }
+      await appendSchemas(cluster, topic, offset, batch);
       offset += batch.length;
       added += batch.length;
     }
@@ -194,23 +205,60 @@ export function addSchemas(
   });
 }
 
-async function readTopic(cluster: Cluster, topic: string) {
+/** Rejects with a retriable error if the topic no longer ends at the offset. */
+export async function appendSchemas(cluster: Cluster, topic: string, offset: number, batch: readonly SchemaRecord[]) {
+  const isAppended = await appendAt(cluster, { topic, partition: 0 }, offset, batch).catch((failure: unknown) => {
+    if (!isTooLarge(failure)) throw failure;
+    throw new KafkaError(failure.error, `${failure.message}. Raise max.message.bytes of this cluster's ${topic}`);
+  });
+  if (!isAppended) throw new KafkaError('REQUEST_TIMED_OUT', `another client keeps writing to ${topic}; try again`);
+}
+
+export function isTooLarge(failure: unknown): failure is KafkaError {
+  return failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE';
+}
+
+/** The configs that a new topic needs if a record is close to the default batch limit, or above it. */
+function roomFor(records: readonly SchemaRecord[]) {
+  const largest = records.reduce(
+    (most, { key, value }) => Math.max(most, Buffer.byteLength(key) + Buffer.byteLength(value ?? '')),
+    0,
+  );
+  return largest > MIB - 1024 ? { 'max.message.bytes': String(largest + 1024) } : {};
+}
+
+async function collect(cluster: Cluster, topic: string, limits = MIRROR_LIMITS) {
+  const collector = new SchemaCollector(topic, limits);
+  return { collector, endOffset: await scanSchemas(cluster, topic, (record) => collector.add(record)) };
+}
+
+/** Undefined if the topic does not exist. */
+export async function offsetRangeOf(cluster: Cluster, topic: string) {
   const place = { topic, partition: 0 };
   if ((await existing(cluster, [place])).length === 0) return undefined;
   const offsetAt = async (timestamp: number) =>
     (await listOffsets(cluster, [place], timestamp)).get(partitionName(place))!;
-  const collector = new SchemaCollector(topic);
-  let offset = await offsetAt(EARLIEST_TIMESTAMP);
-  for (const end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
+  return { start: await offsetAt(EARLIEST_TIMESTAMP), end: await offsetAt(LATEST_TIMESTAMP) };
+}
+
+export type RecordVisitor = (record: Pick<Record, 'offset' | 'key' | 'value' | 'headers'>) => void;
+
+/** Visits a registry's records, and returns the offset after them, or undefined if the topic does not exist. */
+export async function scanSchemas(cluster: Cluster, topic: string, visit: RecordVisitor): Promise<number | undefined> {
+  const place = { topic, partition: 0 };
+  const range = await offsetRangeOf(cluster, topic);
+  if (range === undefined) return undefined;
+  let offset = range.start;
+  while (offset < range.end) {
     const { messages, nextOffset } = await readFrom(cluster, place, offset).catch((failure: unknown) => {
-      if (!(failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE')) throw failure;
+      if (!isTooLarge(failure)) throw failure;
       throw new KafkaError(failure.error, `${topic} has a record or batch that is too large to read. ${ADVICE}`);
     });
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', `the leader of ${topic} is catching up`);
-    await mapInSlices(cluster, messages, (message) => collector.add(message));
+    await mapInSlices(cluster, messages, visit);
     offset = nextOffset;
   }
-  return { collector, endOffset: offset };
+  return offset;
 }
 
 function* inBatches(records: readonly SchemaRecord[]): Generator<SchemaRecord[]> {

@@ -14,11 +14,13 @@ import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
+import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { runInSlices } from '../copy/limits.ts';
+import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
-import { addSchemas, readSchemas } from '../copy/schemas.ts';
+import { addSchemas, isTooLarge, readSchemas, scanSchemas } from '../copy/schemas.ts';
 import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
@@ -77,6 +79,8 @@ export class MetadataSync {
   #schemas:
     | ({ readonly endOffsets: string; readonly subjects: number } & Pick<SchemaSelection, 'notCopied' | 'omission'>)
     | undefined;
+  /** The outcome of the last reservation of IDs without a copy, and the end offset of the source's registry then. */
+  #reserved: { readonly sourceEnd: number; readonly notes: readonly string[] } | undefined;
 
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
@@ -120,6 +124,7 @@ export class MetadataSync {
     const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
+    else await this.#reserveSchemaIds(SCHEMAS_TOPIC, result);
     const slices = source.ports.scheduler?.slices().begin();
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
@@ -251,6 +256,31 @@ export class MetadataSync {
     return failure === undefined ? partitions.map((each) => found.get(partitionName(each))!) : undefined;
   }
 
+  /** For schemas that are not copied. A failure is only a note, so that `--no-schemas` always allows a promotion. */
+  async #reserveSchemaIds(topic: string, { notes }: Pick<SyncResult, 'notes'>): Promise<void> {
+    const { source, destination, localSchemasTopic } = this.#options;
+    const noteOn = (failure: unknown) => `the source's schema IDs may be given to other schemas: ${reasonOf(failure)}`;
+    try {
+      const sourceEnd = await endOffsetOf(source, topic);
+      if (sourceEnd === undefined) return;
+      if (sourceEnd !== this.#reserved?.sourceEnd) {
+        await reserveSchemaIds(destination, localSchemasTopic, (visit) => scanSchemas(source, topic, visit)).then(
+          () => {
+            this.#reserved = { sourceEnd, notes: [] };
+          },
+          (failure: unknown) => {
+            if (!isTooLarge(failure)) throw failure;
+            // Another scan would take long, and end in the same way.
+            this.#reserved = { sourceEnd, notes: [noteOn(failure)] };
+          },
+        );
+      }
+      notes.push(...this.#reserved!.notes);
+    } catch (failure) {
+      notes.push(noteOn(failure));
+    }
+  }
+
   async #syncSchemas(topic: string, { problems, notes, copied }: SyncResult): Promise<void> {
     const { source, destination, localSchemasTopic, definition, localTopic } = this.#options;
     const sourceEnd = await endOffsetOf(source, topic);
@@ -278,7 +308,12 @@ export class MetadataSync {
         setCopies: (identities) => ledger.setSchemas(identities),
         run: (steps) => runInSlices(source, steps),
       };
-      const { subjects, conflict, notCopied, omission } = await syncSchemas(ports, scope);
+      const { subjects, conflict, notCopied, omission } = await syncSchemas(ports, scope).catch(
+        async (failure: unknown) => {
+          await this.#reserveSchemaIds(topic, { notes });
+          throw failure;
+        },
+      );
       if (conflict !== undefined) throw conflict;
       this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
     }
@@ -286,7 +321,7 @@ export class MetadataSync {
     notes.push(...notCopied);
     if (omission !== undefined)
       problems.push(
-        `${omission}. Delete them in the source, permanently or with tombstones in ${topic}, or promote with --force`,
+        `${omission}. Delete them in the source, permanently or with tombstones in ${topic}, raise max.message.bytes of this cluster's ${localSchemasTopic} if they are only too large, or promote with --force`,
       );
     copied.subjects = this.#schemas.subjects;
   }

@@ -90,11 +90,10 @@ function groupWith(groupId: string, name: string, partitions: number) {
 export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly problem: RegExp | null }>> = {
   'expanding schemas': () => ({
     topics: { _schemas: repeated(expandingBatch(), 300) },
-    problem: /_schemas has more than 40 MiB of records after parsing/,
+    problem: /_schemas has more than 112 MiB of records after parsing/,
   }),
   'schemas that are slow to compare': () => {
     const schema = '\n€'.repeat(180_000);
-    // Nine of these are the most that a mirror copies.
     const batches = times(9, (at) => {
       const version = { subject: `s${at}`, version: 1 };
       const [key, value] = [

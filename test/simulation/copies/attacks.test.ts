@@ -850,9 +850,9 @@ it('a backup warns for as long as its schemas are more than a restore reads, and
   await world.finish(createSchemasTopic(old.cluster, '_schemas'));
   // Each JSON value counts as 64 bytes.
   const record = { key: '{}', value: JSON.stringify(Array(90_000).fill(0)) };
-  for (let offset = 0; offset < 12; offset++)
+  for (let offset = 0; offset < 24; offset++)
     await world.finish(appendAt(old.cluster, { topic: '_schemas', partition: 0 }, offset, [record]));
-  const warnings = [expect.stringMatching(/schemas cannot be restored.* 40 MiB/)];
+  const warnings = [expect.stringMatching(/schemas cannot be restored.* 128 MiB/)];
   expect([await world.backUp(old), await world.backUp(old)]).toMatchObject([{ warnings }, { warnings }]);
   expect(await world.finish(verify(world.bucket, { signal }))).toMatchObject({ warnings });
   await expect(world.restore(fresh)).rejects.toThrow('--no-schemas');

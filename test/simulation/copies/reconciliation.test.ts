@@ -17,7 +17,7 @@ import { promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts'
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
+import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
@@ -520,3 +520,20 @@ it('an item that is added many times counts once toward the limit of the ledger'
   await world.finish(ledger.add(Array(200_001).fill('item')));
   expect(ledger.has('item')).toBe(true);
 });
+
+it.each(['source', 'destination', 'neither'])(
+  'a mirror that copies no schemas reserves their IDs (too large: %s)',
+  async (side) => {
+    const { world, old, fresh } = await start();
+    const padding = { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) };
+    const [place, configs] = [{ topic: '_schemas', partition: 0 }, { 'max.message.bytes': '3000000' }];
+    for (const { cluster } of [old, fresh]) await world.finish(ensureTopic(cluster, { name: '_schemas', configs }));
+    if (side !== 'neither')
+      await world.finish(appendAt((side === 'source' ? old : fresh).cluster, place, 0, [padding]));
+    await world.finish(appendAt(old.cluster, place, side === 'source' ? 1 : 0, [schema('a', 7)]));
+    await world.mirror(old, fresh, side === 'neither' ? { schemasTopic: null } : {});
+    await world.run(12_000);
+    const { messages } = await world.finish(readFrom(fresh.cluster, place, side === 'destination' ? 1 : 0));
+    expect(messages.map(({ value }) => String(value))).toEqual([reservation(7).value]);
+  },
+);

@@ -9,7 +9,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas-topic.ts';
+import { appendAt, createSchemasTopic, MAX_REGISTRY_BYTES, readFrom } from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { ScanBudget } from '../../../common/records/scan-budget.ts';
@@ -29,8 +29,6 @@ export interface Decision<T> {
   readonly result: T;
 }
 
-/** Every broker holds the registry in memory, and whoever may register schemas can also produce to its topic. */
-const MAX_TOPIC_BYTES = 128 * 1024 ** 2;
 /** This many records are applied without a pause, so that an ordinary change is never seen in part. */
 const ATOMIC_RECORDS = 8;
 
@@ -161,7 +159,7 @@ export class SchemaStore {
     const load = async (): Promise<void> => {
       const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
       const advice = 'Write tombstones for the records that are not needed, and wait for compaction';
-      const budget = new ScanBudget(this.#place.topic, MAX_TOPIC_BYTES, advice);
+      const budget = new ScanBudget(this.#place.topic, MAX_REGISTRY_BYTES, advice);
       const copy = { topicId, state: new RegistryState(), budget, offset, isChecked: false };
       while (copy.offset < end) await this.#readMore(cluster, copy, true);
       this.#copy = copy;
