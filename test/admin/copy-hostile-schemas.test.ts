@@ -1,7 +1,9 @@
 /** What a source or an archive can do to this cluster's own schema registry. */
 import { expect, test } from 'vitest';
+import { reserveSchemaIds } from '../../src/admin/copy/schema-ids.ts';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
-import { addSchemas, readSchemas, SchemaCollector } from '../../src/admin/copy/schemas.ts';
+import { addSchemas, offsetRangeOf, readSchemas, SchemaCollector } from '../../src/admin/copy/schemas.ts';
+import type { Cluster } from '../../src/client/cluster.ts';
 import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 import { startNode, temporaryDirectory } from './backup/support.ts';
@@ -145,6 +147,9 @@ test.each([
   ['a record of more than 2 MiB', 0, { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) }],
   ['more than 40 MiB of text', 40, { key: '', value: 'a'.repeat(1024 ** 2) }],
   ['more than 40 MiB of text', 20, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
+  ['more than 40 MiB of text', 20, { key: '', value: `\\u20ac${'a'.repeat(1024 ** 2 - 6)}` }],
+  ['more than 8 MiB of keys and names', 8, record({}, { references: Array(1000).fill({ subject: 'a'.repeat(1000) }) })],
+  ['more than 8 MiB of keys and names', 8, record({}, { alias: 'a'.repeat(1_000_000) })],
   ['more than 8 MiB of keys and names', 512, { key: `€${'a'.repeat(8189)}`, value: null }],
   ['more than 8 MiB of keys and names', 33, refersTo(`:.${'x'.repeat(248)}:a`, 1000)],
 ])('a registry with %s is refused', (excess, fitting, each) => {
@@ -197,4 +202,35 @@ test('a restore with --no-schemas reserves the IDs, but neither lowers nor exhau
   await fresh.json('restore', '--from', directory, '--no-schemas', '--dry-run');
   await fresh.json('restore', '--from', directory, '--no-schemas');
   expect(await readSchemas(fresh.cluster)).toEqual([highest({ '.x': 5 }), highest({ '.x': 5, '.': 7, '.y': 3 })]);
+});
+
+const reserve = (cluster: Cluster, highestIds: object) => {
+  const { key, value } = highest(highestIds);
+  return reserveSchemaIds(cluster, '_schemas', async (visit) =>
+    visit({ offset: 0, key: Buffer.from(key), value: Buffer.from(value!), headers: [] }),
+  );
+};
+
+test('a reservation does not take the registry above 96 MiB', async () => {
+  const { cluster } = await startNode();
+  // Each JSON value counts as 64 bytes, so these take 94.4 MiB, and each record of the highest IDs takes 1.2 MiB.
+  const padding = Array(15).fill(record({}, Array(99_990).fill(0)));
+  const contexts = Object.fromEntries(Array.from({ length: 9000 }, (_, at) => [`.${at}`, 1]));
+  await addSchemas(cluster, () => [...padding, highest(contexts)]);
+  await reserve(cluster, { '.0': 1 });
+  await expect(reserve(cluster, { '.': 7 })).rejects.toThrow("this cluster's _schemas would have more than 96 MiB");
+  expect(await offsetRangeOf(cluster, '_schemas')).toEqual({ start: 0, end: 16 });
+});
+
+test.each([
+  [99, 3],
+  [65, 990],
+])('a reservation adds only %i contexts of %i characters, and reports the rest', async (fitting, chars) => {
+  const { cluster } = await startNode();
+  const contexts = Array.from({ length: 200 }, (_, at) => [`.${String(at).padEnd(chars - 1, 'x')}`, 1]);
+  await addSchemas(cluster, () => [highest({ '.own': 1 })]);
+  const known = { '.own': 2, '.': 7 };
+  await expect(reserve(cluster, { ...Object.fromEntries(contexts), ...known })).rejects.toThrow('too many contexts');
+  const { highestIds } = JSON.parse((await readSchemas(cluster)).at(-1)!.value!);
+  expect(highestIds).toEqual({ ...Object.fromEntries(contexts.slice(0, fitting)), ...known });
 });

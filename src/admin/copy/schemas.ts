@@ -30,9 +30,9 @@ const MIB = 1024 ** 2;
 /** A mirror holds the records of both registries in a broker's memory. These limits apply to each. */
 const MIRROR_LIMITS = {
   records: 60_000,
-  /** Keys and values. Text that is not ASCII counts twice, because one such character doubles the size of a string. */
+  /** Keys and values. Text that may not be ASCII counts twice, because one such character doubles a string's size. */
   textBytes: 40 * MIB,
-  /** Keys, of which a copy holds several forms, and the context that each reference repeats. */
+  /** Keys, of which a copy holds several forms, and the name of each reference and alias. */
   nameBytes: 8 * MIB,
   /** A record is parsed in one step. */
   recordBytes: 2 * MIB,
@@ -131,17 +131,24 @@ export class SchemaCollector {
     }
     const fields = key?.length ? fieldsOf(key.toString()) : {};
     const subject = typeof fields.subject === 'string' ? fields.subject : '';
-    const context = /^:\.[^:]*/.exec(subject)?.[0];
-    const { references } = context && value ? fieldsOf(value.toString()) : { references: [] };
-    const repeats = Array.isArray(references) && !exceedsReferenceLimits(subject, references) ? references.length : 0;
-    spent.nameBytes += textBytes(key) + repeats * textBytes(Buffer.from(context ?? ''));
+    const contextBytes = textBytes(Buffer.from(/^:\.[^:]*/.exec(subject)?.[0] ?? ''));
+    const { references, alias } = value?.length ? fieldsOf(value.toString()) : { references: [], alias: undefined };
+    const kept = Array.isArray(references) && !exceedsReferenceLimits(subject, references) ? references : [];
+    spent.nameBytes += textBytes(key) + nameBytes(alias);
+    // A reference without a context repeats that of the subject.
+    for (const each of kept) spent.nameBytes += Math.max(contextBytes, nameBytes(Object(each).subject));
     if (spent.nameBytes > limits.nameBytes) throw refusal(`more than ${limits.nameBytes / MIB} MiB of keys and names`);
     return fields;
   }
 }
 
+/** A JSON escape is ASCII, but the character that it stands for may not be. */
 function textBytes(text: Buffer | null): number {
-  return text ? text.length * (isAscii(text) ? 1 : 2) : 0;
+  return text ? text.length * (isAscii(text) && !text.includes('\\u') ? 1 : 2) : 0;
+}
+
+function nameBytes(name: unknown): number {
+  return typeof name === 'string' ? textBytes(Buffer.from(name)) : 0;
 }
 
 /** The fields of a JSON key or value. Malformed and oversized ones have none. */
