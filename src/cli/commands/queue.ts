@@ -11,6 +11,8 @@ import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 
 const PREVIEW_LENGTH = 60;
+/** The longest valid topic name. A forged letter can have a longer one, to which every row would be padded. */
+const TOPIC_LENGTH = 249;
 
 /** Lists a queue that cannot be counted too, so that it does not hide the others, and then exits with an error. */
 export async function listQueues({ cluster, output, stderr }: Session): Promise<number> {
@@ -52,7 +54,7 @@ export async function showDeadLetters(
   const rows = letters.map(({ id, deadLetteredAt, deliveryCount, message, error }) => ({
     id,
     time: new Date(deadLetteredAt).toJSON(),
-    topic: message.topic,
+    topic: message.topic.slice(0, TOPIC_LENGTH),
     attempts: deliveryCount,
     value: message.value?.toString().slice(0, PREVIEW_LENGTH) ?? null,
     error,

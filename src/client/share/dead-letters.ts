@@ -265,7 +265,7 @@ class Resolution {
         covered = without(covered, [[letter.offset, Number.POSITIVE_INFINITY]]);
         break;
       }
-      const restored = await this.#cluster.retrying(() => this.#originals.toRetry(letter));
+      const restored = await this.#cluster.retrying(() => this.#originals.toRetry(letter, () => this.#prepare()));
       if (typeof restored === 'string') {
         kept.push(letter);
         this.#fail(letter, restored);
@@ -406,8 +406,15 @@ class Originals {
     return isNewer ? undefined : original;
   }
 
-  /** Returns the message to redeliver, or the reason why it cannot be restored. */
-  async toRetry(letter: ConsumedMessage): Promise<{ message: ConsumedMessage; hasHeaders: boolean } | string> {
+  /**
+   * Returns the message to redeliver, or the reason why it cannot be restored.
+   * @param prepare creates the retry topic before a reason advises writing to it, which would otherwise create it with
+   *   the broker's default limits
+   */
+  async toRetry(
+    letter: ConsumedMessage,
+    prepare: () => Promise<unknown>,
+  ): Promise<{ message: ConsumedMessage; hasHeaders: boolean } | string> {
     if (!(await this.#isOfQueue(letter)))
       return `is not from a topic of queue ${this.#queue}, so it can only be discarded`;
     const origin = originOf(letter);
@@ -416,6 +423,7 @@ class Originals {
     const hasHeaders = original !== undefined || isComplete(letter);
     if (hasHeaders || hasCopy(letter)) return { message: describe(letter, original).message, hasHeaders };
     if (mayRead) return 'has no copy of its message, and the original was deleted, so it can only be discarded';
+    await prepare();
     return (
       'has no copy of its message, and a cluster with ACLs retries only copies. A copy needs the group config ' +
       `errors.deadletterqueue.copy.record.enable=true, and must fit in the max.message.bytes of ${letter.topic}. ` +

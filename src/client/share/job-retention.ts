@@ -6,12 +6,11 @@ import { describeConfigs } from '../configs.ts';
 import { createTopic } from '../topics.ts';
 
 const KAFKA_DEFAULTS = [
-  { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG },
-  { name: 'retention.bytes', value: '-1', configSource: ConfigSource.DEFAULT_CONFIG },
+  { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] },
+  { name: 'retention.bytes', value: '-1', configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] },
 ];
 const MESSAGE_BYTES = 'max.message.bytes';
 const LIMITS = [...KAFKA_DEFAULTS.map(({ name }) => name), MESSAGE_BYTES];
-const DEFAULT_MESSAGE_BYTES = '1048588';
 /** Room for the headers that a dead letter adds to a job. */
 const HEADROOM_BYTES = 64 * 1024;
 /** A broker reserves this limit plus 1 MiB for each write of dead letters, out of 8 MiB per user. */
@@ -33,13 +32,15 @@ export async function jobRetention(
   // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
   // sources inherit from the broker are compared too.
   const defaults = await createTopic(cluster, { name }, { validateOnly: true });
-  for (const { name: key, value, configSource } of limits) {
+  for (const { name: key, value, configSource, synonyms } of limits) {
     const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value;
     if (key !== MESSAGE_BYTES) {
       if (value !== null && limitOf(value) > limitOf(current ?? '0')) configs[key] = value;
     } else if (configSource === ConfigSource.TOPIC_CONFIG) {
       const bytes = Math.min(Number(value) + HEADROOM_BYTES, MAX_INHERITED_MESSAGE_BYTES);
-      if (bytes > Number(current ?? DEFAULT_MESSAGE_BYTES)) configs[key] = String(bytes);
+      // The synonyms show the broker's limit even if the new topic's defaults are hidden.
+      const floor = current ?? synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value;
+      if (floor && bytes > Number(floor)) configs[key] = String(bytes);
     }
   }
   return configs;

@@ -137,6 +137,34 @@ test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'job
   },
 );
 
+test.each([
+  { topicBytes: 1_000_000, expected: undefined },
+  { topicBytes: 6_000_000, expected: '6065536' },
+])(
+  "inheriting max.message.bytes=$topicBytes never lowers the broker's limit, even if the new topic's is hidden",
+  async ({ topicBytes, expected }) => {
+    const broker = await start({
+      configs: {
+        'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+        'allow.everyone.if.no.acl.found': true,
+        'message.max.bytes': 5_000_000,
+      },
+    });
+    const allow = (operation: string, topic = 'dlq.jobs') =>
+      cli(broker.port, ['acl', 'add', '--topic', topic, '--principal', 'ANONYMOUS', '-o', operation]);
+    for (const operation of ['create', 'read', 'write']) await allow(operation);
+    await allow('all', 'samsa.retry.jobs');
+    await broker.createTopic('jobs', { configs: { 'max.message.bytes': topicBytes } });
+    await broker
+      .queue('jobs', SETTINGS)
+      .process(() => {})
+      .ready();
+    await allow('all');
+    const [{ configs }] = JSON.parse((await cli(broker.port, ['topic', 'describe', 'dlq.jobs', '--json'])).stdout);
+    expect(configs['max.message.bytes']).toBe(expected);
+  },
+);
+
 test('describing a queue with waiting retries sends one request to the coordinator and one to the leader', async () => {
   const broker = await start({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   await (await failJobs(broker)).retryDeadLetters('all');

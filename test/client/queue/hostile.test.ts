@@ -128,6 +128,14 @@ test("with ACLs, a forged dead letter cannot make an administrator copy a record
   await expect(retry).rejects.toThrow(/copy\.record\.enable.*max\.message\.bytes.* secret-0 .*forged/);
 });
 
+test('the retry topic takes a large job once a refusal has advised adding it there', async () => {
+  const { broker, jobs, forge } = await startWithSecret();
+  await forge('secret', null);
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow('add that message to samsa.retry.jobs');
+  await broker.produce('samsa.retry.jobs', { value: 'a'.repeat(1_500_000) });
+  expect(await broker.records('samsa.retry.jobs')).toHaveLength(1);
+});
+
 test.each([0, 1])('with ACLs, guessing a value reveals nothing if the queue is at offset %i', async (offset) => {
   const { broker, jobs, moveTo, forge } = await startWithSecret();
   await moveTo('secret', offset);
@@ -180,6 +188,13 @@ test('the CLI shows the topic that a dead letter names, and does not corrupt bin
     (await cli(broker.port, ['queue', 'dead-letters', 'jobs', ...flags])).stdout;
   expect(await list()).toMatch(/\n0:0 .* secret /);
   expect(JSON.parse(await list('--json'))).toMatchObject([{ topic: 'secret', value: { base64: '/w==' } }]);
+});
+
+test('the CLI cuts a forged topic to the length of a topic name', async () => {
+  const { broker, forge } = await startWithSecret();
+  await forge('x'.repeat(10_000), 'value');
+  const { stdout } = await cli(broker.port, ['queue', 'dead-letters', 'jobs']);
+  expect(/x{2,}/.exec(stdout)?.[0].length).toBe(249);
 });
 
 test("dead letters from many partitions do not each cost a description of all the queue's partitions", async () => {
