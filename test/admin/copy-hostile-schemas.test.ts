@@ -2,7 +2,13 @@
 import { expect, test } from 'vitest';
 import { reserveSchemaIds } from '../../src/admin/copy/schema-ids.ts';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
-import { addSchemas, offsetRangeOf, readSchemas, SchemaCollector } from '../../src/admin/copy/schemas.ts';
+import {
+  addSchemas,
+  COMMAND_LIMITS,
+  offsetRangeOf,
+  readSchemas,
+  SchemaCollector,
+} from '../../src/admin/copy/schemas.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
@@ -143,11 +149,11 @@ test('a key that is not UTF-8 is recognized after it was copied', () => {
 });
 
 test.each([
-  ['more than 60000 records', 60_000, { key: '', value: null }],
+  ['more than 15000 records', 15_000, { key: '', value: null }],
   ['a record of more than 2 MiB', 0, { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) }],
-  ['more than 40 MiB of text', 40, { key: '', value: 'a'.repeat(1024 ** 2) }],
-  ['more than 40 MiB of text', 20, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
-  ['more than 40 MiB of text', 20, { key: '', value: `\\u20ac${'a'.repeat(1024 ** 2 - 6)}` }],
+  ['more than 10 MiB of text', 10, { key: '', value: 'a'.repeat(1024 ** 2) }],
+  ['more than 10 MiB of text', 5, { key: '', value: `€${'a'.repeat(1024 ** 2 - 3)}` }],
+  ['more than 10 MiB of text', 5, { key: '', value: `\\u20ac${'a'.repeat(1024 ** 2 - 6)}` }],
   ['more than 8 MiB of keys and names', 8, record({}, { references: Array(1000).fill({ subject: 'a'.repeat(1000) }) })],
   ['more than 8 MiB of keys and names', 8, record({}, { alias: 'a'.repeat(1_000_000) })],
   ['more than 8 MiB of keys and names', 512, { key: `€${'a'.repeat(8189)}`, value: null }],
@@ -159,21 +165,21 @@ test.each([
 
 test('the limit applies to the local records plus the bytes that a copy appends', async () => {
   const { cluster } = await startNode();
-  // Each character takes three bytes, which count twice, so 17 of these records take 32 MiB, and 21 take just over 40 MiB.
+  // Each character takes three bytes, which count twice, so 5 of these records fit in 10 MiB, and 6 do not.
   const value = '\ufffd'.repeat(333_333);
-  const records = Array.from({ length: 21 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
+  const records = Array.from({ length: 6 }, (_, at) => ({ key: `${at}`, value: `"${value}"` }));
   await addSchemas(cluster, () => records.slice(0, 4));
   for (const validateOnly of [true, false])
     await expect(addSchemas(cluster, () => records.slice(4), '_schemas', { validateOnly })).rejects.toThrow(
-      'more than 40 MiB of text',
+      'more than 10 MiB of text',
     );
   expect(await readSchemas(cluster)).toHaveLength(4);
 });
 
-test('a mirror has room for 50,000 ordinary schemas', () => {
+test('a mirror has room for 15,000 ordinary schemas', () => {
   const { key } = schema('com.example.orders-12345-value', 1);
   const value = JSON.stringify({ ...JSON.parse(schema('a', 1).value!), schema: 'a'.repeat(500), deleted: false });
-  expect(collected(Array(50_000).fill({ key, value }))).toHaveLength(50_000);
+  expect(collected(Array(15_000).fill({ key, value }))).toHaveLength(15_000);
 });
 
 test('a restore takes a schema that is too large for a mirror, or else reserves its ID', async () => {
@@ -191,6 +197,17 @@ test('a restore takes a schema that is too large for a mirror, or else reserves 
   await createSchemasTopic(small.cluster, '_schemas');
   expect((await small.run('restore', '--from', directory)).stderr).toContain('Raise max.message.bytes');
   expect(await readSchemas(small.cluster)).toEqual([OWN, highest({ '.': 7 })]);
+});
+
+test('a registry that is too large for a mirror can be moved without its topics, as the refusal advises', async () => {
+  const directory = temporaryDirectory();
+  const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  await createSchemasTopic(old.cluster, '_schemas', { 'max.message.bytes': '3000000' });
+  const large = record(JSON.parse(schema('orders-value', 7).key), { id: 7, schema: 'a'.repeat(2 * 1024 ** 2) });
+  await old.broker.produce('_schemas', [OWN, large]);
+  await expect(readSchemas(old.cluster)).rejects.toThrow('back up its topic with `samsa backup --topics`');
+  await old.json('backup', '--to', directory, '--topics', '_schemas');
+  expect(await fresh.json('restore', '--from', directory)).toMatchObject({ schemaRecords: 2, topics: [] });
 });
 
 test('a restore with --no-schemas reserves the IDs, but neither lowers nor exhausts them', async () => {
@@ -216,7 +233,7 @@ test('a reservation does not take the registry above 96 MiB', async () => {
   // Each JSON value counts as 64 bytes, so these take 94.4 MiB, and each record of the highest IDs takes 1.2 MiB.
   const padding = Array(15).fill(record({}, Array(99_990).fill(0)));
   const contexts = Object.fromEntries(Array.from({ length: 9000 }, (_, at) => [`.${at}`, 1]));
-  await addSchemas(cluster, () => [...padding, highest(contexts)]);
+  await addSchemas(cluster, () => [...padding, highest(contexts)], '_schemas', { limits: COMMAND_LIMITS });
   await reserve(cluster, { '.0': 1 });
   await expect(reserve(cluster, { '.': 7 })).rejects.toThrow("this cluster's _schemas would have more than 96 MiB");
   expect(await offsetRangeOf(cluster, '_schemas')).toEqual({ start: 0, end: 16 });

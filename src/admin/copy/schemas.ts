@@ -27,17 +27,22 @@ import { mapInSlices, runInSlices } from './limits.ts';
  */
 const BATCH_CHARS = 256 * 1024;
 const MIB = 1024 ** 2;
-/** A mirror holds the records of both registries in a broker's memory. These limits apply to each. */
+/**
+ * A mirror holds the records of both registries in a broker's memory, next to the registry's own state. These limits
+ * apply to each.
+ */
 const MIRROR_LIMITS = {
-  records: 60_000,
+  records: 15_000,
   /** Keys and values. Text that may not be ASCII counts twice, because one such character doubles a string's size. */
-  textBytes: 40 * MIB,
+  textBytes: 10 * MIB,
   /** Keys, of which a copy holds several forms, and the name of each reference and alias. */
   nameBytes: 8 * MIB,
   /** A record is parsed in one step. */
   recordBytes: 2 * MIB,
   /** As a `ScanBudget` counts, which also limits JSON values and headers. Leaves room for this cluster's schemas. */
-  parsedBytes: 112 * MIB,
+  parsedBytes: 40 * MIB,
+  /** Ends the message of a refusal. */
+  alternative: '. To move a larger registry, back up its topic with `samsa backup --topics`, and restore it here',
 };
 /** A backup or restore has its own process, so it takes whatever a registry can load. */
 export const COMMAND_LIMITS: typeof MIRROR_LIMITS = {
@@ -46,6 +51,7 @@ export const COMMAND_LIMITS: typeof MIRROR_LIMITS = {
   nameBytes: Number.POSITIVE_INFINITY,
   recordBytes: Number.POSITIVE_INFINITY,
   parsedBytes: MAX_REGISTRY_BYTES,
+  alternative: '',
 };
 const ADVICE = 'Compact that topic, or skip it with --no-schemas';
 
@@ -117,8 +123,9 @@ export class SchemaCollector {
   /** Checks the limits, and returns the fields of the key. */
   #spend(record: Pick<Record, 'key' | 'value' | 'headers'>, lead: string, advice: string) {
     const { key, value } = record;
-    const refusal = (excess: string) => new KafkaError('MESSAGE_TOO_LARGE', `${lead} ${excess}. ${advice}`);
     const [spent, limits] = [this.#spent, this.#limits];
+    const refusal = (excess: string) =>
+      new KafkaError('MESSAGE_TOO_LARGE', `${lead} ${excess}. ${advice}${limits.alternative}`);
     if ((key?.length ?? 0) + (value?.length ?? 0) > limits.recordBytes)
       throw refusal(`a record of more than ${limits.recordBytes / MIB} MiB`);
     if (++spent.records > limits.records) throw refusal(`more than ${limits.records} records`);

@@ -38,6 +38,8 @@ export const DOUBT_MS = 30_000;
 /** The source decides how many partitions it has, and each costs the brokers memory and files. */
 const MAX_PARTITIONS = 20_000;
 const MAX_START_OFFSETS = 2000;
+/** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
+const REFUSAL_MS = 60_000;
 /** The default of `max.message.bytes`, and the most that a batch adds to its only record. */
 const [DEFAULT_BATCH_BYTES, BATCH_OVERHEAD_BYTES] = [1_048_588, 100];
 
@@ -79,6 +81,8 @@ export class MetadataSync {
   #schemas:
     | ({ readonly endOffsets: string; readonly subjects: number } & Pick<SchemaSelection, 'notCopied' | 'omission'>)
     | undefined;
+  /** The last refusal to copy schemas, for their size or a conflict. It holds like `#schemas`, but also expires. */
+  #refusal: { readonly endOffsets: string; readonly untilMs: number; readonly failure: KafkaError } | undefined;
   /** The outcome of the last reservation of IDs without a copy, and the end offset of the source's registry then. */
   #reserved: { readonly sourceEnd: number; readonly notes: readonly string[] } | undefined;
 
@@ -291,7 +295,16 @@ export class MetadataSync {
     }
     const batchBytes = Number(localTopic(localSchemasTopic)?.configs.get('max.message.bytes') ?? DEFAULT_BATCH_BYTES);
     const endOffsets = `${sourceEnd} ${await endOffsetOf(destination, localSchemasTopic)} ${batchBytes}`;
+    const { clock } = source.ports;
+    if (endOffsets === this.#refusal?.endOffsets && clock.monotonic() < this.#refusal.untilMs) {
+      const { failure } = this.#refusal;
+      if (isTooLarge(failure)) await this.#reserveSchemaIds(topic, { notes });
+      throw failure;
+    }
     if (endOffsets !== this.#schemas?.endOffsets) {
+      const refuse = (failure: KafkaError): void => {
+        this.#refusal = { endOffsets, untilMs: clock.monotonic() + REFUSAL_MS, failure };
+      };
       const ledger = this.#ledger;
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
       const scope = {
@@ -311,10 +324,14 @@ export class MetadataSync {
       const { subjects, conflict, notCopied, omission } = await syncSchemas(ports, scope).catch(
         async (failure: unknown) => {
           await this.#reserveSchemaIds(topic, { notes });
+          if (isTooLarge(failure)) refuse(failure);
           throw failure;
         },
       );
-      if (conflict !== undefined) throw conflict;
+      if (conflict !== undefined) {
+        refuse(conflict);
+        throw conflict;
+      }
       this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
     }
     const { notCopied, omission } = this.#schemas;

@@ -20,7 +20,7 @@ export async function syncSchemas(
   scope: SchemaScope,
 ): Promise<SchemaSelection> {
   let source: readonly SchemaRecord[] = [];
-  let selection!: SchemaSelection;
+  let selection: SchemaSelection | undefined;
   try {
     source = await readSource();
     await add(
@@ -28,9 +28,11 @@ export async function syncSchemas(
         selection = await run(selectSchemas(source, local, scope));
         return selection.records;
       },
-      () => setCopies([...selection.copies, ...selection.released]),
+      () => setCopies([...selection!.copies, ...selection!.released]),
     );
   } catch (failure) {
+    // Free its records, which can be as large as the source's.
+    selection = undefined;
     // An entry without its record would let the source delete an equal one that is registered here later.
     await add(async (local) => {
       await setCopies((await run(selectSchemas([], local, scope))).copies);
@@ -40,6 +42,6 @@ export async function syncSchemas(
     });
     throw failure;
   }
-  await setCopies(selection.copies);
-  return selection;
+  await setCopies(selection!.copies);
+  return selection!;
 }

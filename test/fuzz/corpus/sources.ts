@@ -90,11 +90,12 @@ function groupWith(groupId: string, name: string, partitions: number) {
 export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly problem: RegExp | null }>> = {
   'expanding schemas': () => ({
     topics: { _schemas: repeated(expandingBatch(), 300) },
-    problem: /_schemas has more than 112 MiB of records after parsing/,
+    problem: /_schemas has more than 40 MiB of records after parsing/,
   }),
   'schemas that are slow to compare': () => {
     const schema = '\n€'.repeat(180_000);
-    const batches = times(9, (at) => {
+    // As many as fit in a mirror's limit of text.
+    const batches = times(5, (at) => {
       const version = { subject: `s${at}`, version: 1 };
       const [key, value] = [
         { keytype: 'SCHEMA', ...version },

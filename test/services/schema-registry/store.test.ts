@@ -74,7 +74,7 @@ describe('the _schemas topic', () => {
       value: Buffer.from(JSON.stringify(Array(40_000).fill({}))),
       headers: [],
     };
-    expect(() => Array.from({ length: 56 }, () => collector.add(record))).toThrow('more than 112 MiB');
+    expect(() => Array.from({ length: 20 }, () => collector.add(record))).toThrow('more than 40 MiB');
   });
 
   test('accepts a change that is larger than one fetch', async () => {

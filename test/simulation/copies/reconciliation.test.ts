@@ -10,10 +10,12 @@ import * as groupConfigs from '../../../src/admin/copy/group-configs.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
+import * as schemaCopies from '../../../src/admin/copy/schemas.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
-import { promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -535,5 +537,41 @@ it.each(['source', 'destination', 'neither'])(
     await world.run(12_000);
     const { messages } = await world.finish(readFrom(fresh.cluster, place, side === 'destination' ? 1 : 0));
     expect(messages.map(({ value }) => String(value))).toEqual([reservation(7).value]);
+  },
+);
+
+it.each([
+  ['a record of more than 2 MiB', { key: 'k', value: 'a'.repeat(2 * 1024 ** 2) }],
+  ['stands for a different schema', schema('b', 7, { schema: '"boolean"' })],
+])(
+  'a refused copy is reported, but not repeated in every sync, until it is remedied: %s',
+  async (problem, obstacle) => {
+    const { world, old, fresh } = await start();
+    const [place, configs] = [{ topic: '_schemas', partition: 0 }, { 'max.message.bytes': '3000000' }];
+    const wanted = schema('a', 7);
+    await register(world, old, [wanted]);
+    await world.finish(ensureTopic(fresh.cluster, { name: '_schemas', configs }));
+    await world.finish(appendAt(fresh.cluster, place, 0, [obstacle]));
+    const reads = vi.spyOn(schemaCopies, 'readSchemas');
+    onTestFinished(() => reads.mockRestore());
+    const problems = async () => (await world.finish(describeMirror(fresh.cluster, 'old'))).problems;
+    await world.mirror(old, fresh);
+    await world.run(12_000);
+    reads.mockClear();
+    for (let sync = 0; sync < 3; sync++) {
+      await world.run(5000);
+      expect(await problems()).toEqual([expect.stringContaining(problem)]);
+    }
+    expect(reads).toHaveBeenCalledTimes(0);
+
+    await world.finish(appendAt(old.cluster, place, 1, [wanted]));
+    await world.run(8000);
+    expect(reads).toHaveBeenCalledTimes(1);
+
+    // Like a compaction, this does not move the end offset.
+    await world.finish(deleteRecords(fresh.cluster, [place], 1));
+    await world.run(68_000);
+    expect(await problems()).toEqual([]);
+    expect(await world.finish(readSchemas(fresh.cluster))).toContainEqual(wanted);
   },
 );
