@@ -37,7 +37,7 @@ export const describeShareGroupOffsets = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     if (request.asksLeader && request.groups.length > 1) throw tooManyForLeader();
-    // Pieces count only the partitions that a request lists, so spread those that it selects with null over turns.
+    // Request splitting counts only listed partitions, so yield to the event loop for those that null topics select.
     let started = 0;
     const waitForTurn = async (partitions: number): Promise<void> => {
       const turns = Math.floor(started / PARTITIONS_PER_TURN);
