@@ -178,7 +178,10 @@ export class FrameSplitter {
   #reserve(bytes: number): void {
     const old = this.#frame!;
     if (bytes <= old.length) return;
-    this.#frame = this.#memory.take(Math.min(this.#frameBytes, this.#growthFactor * bytes));
+    const allowed = this.#growthFactor * bytes;
+    // The last copy blocks the event loop the longest, so make it as soon as the whole frame may be allocated.
+    const beforeLastCopy = Math.ceil(this.#frameBytes / this.#growthFactor);
+    this.#frame = this.#memory.take(allowed >= this.#frameBytes ? this.#frameBytes : Math.min(allowed, beforeLastCopy));
     old.copy(this.#frame, 0, 0, this.#filled);
     this.#memory.release(old);
   }

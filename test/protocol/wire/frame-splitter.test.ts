@@ -136,6 +136,15 @@ describe('frame splitter', () => {
     expect(memory.released).toEqual(memory.taken.slice(0, -1));
   });
 
+  test.each([70_000, 300_000, 500_000, 1_000_000])('copies at most a quarter of a %d-byte frame at once', (size) => {
+    const memory = new NotedMemory();
+    const splitter = new FrameSplitter(size, memory);
+    const stream = framed(Buffer.alloc(size, 7));
+    for (let at = 0; at < stream.length; at += 1000) splitter.push(stream.subarray(at, at + 1000));
+    expect(splitter.next()?.equals(stream.subarray(4))).toBe(true);
+    expect(Math.max(...memory.released.map(({ length }) => length))).toBeLessThanOrEqual(size / 4);
+  });
+
   test('copies a frame only once if its sender is trusted', () => {
     const memory = new NotedMemory();
     const splitter = new FrameSplitter(MAX, memory, true);
