@@ -93,7 +93,9 @@ async function runApplication(actors, library, protocol, endMs) {
 }
 
 const libraries = chosen?.split(',') ?? Object.keys(LIBRARIES);
-const processes = await Promise.all(libraries.map(startActors));
+const processes = [];
+// One at a time, because installing a library blocks this process, while another's time to start would run out.
+for (const library of libraries) processes.push(await startActors(library));
 try {
   await step(`${minutes} minutes of rolling restarts cause no warning`, async () => {
     const endMs = performance.now() + Number(minutes) * 60_000;
