@@ -55,7 +55,7 @@ export async function reserveSchemaIds(
 async function reserve(cluster: Cluster, topic: string, wanted: ReadonlyMap<string, number>): Promise<boolean> {
   const ids = new Map<string, number>();
   const visit = idVisitor(topic, (context, id) => ids.set(context, Math.max(id, ids.get(context) ?? 0)));
-  // Counts as the registry does when it loads the topic.
+  // Unlike the registry, this also counts repeated highest IDs, so that a source cannot add them without limit.
   const budget = new ScanBudget(topic, MAX_LOADED_BYTES, '');
   let isFull = false;
   const charge: typeof budget.spendOnJson = (record) => {

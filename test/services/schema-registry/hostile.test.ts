@@ -113,6 +113,24 @@ test('records that are produced to the topic directly cannot make the registry e
   expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
 });
 
+/** Counts as 6 MiB, because each of its JSON values counts as 64 bytes. */
+const highestIds = (context: string, id: number) => ({
+  key: '{"keytype":"NOOP","magic":0}',
+  value: JSON.stringify({ highestIds: { [context]: id }, padding: Array(99_000).fill(0) }),
+});
+
+test('highest IDs that are only raised or rewritten do not fill the registry', async () => {
+  await register('a', avro(['id']));
+  for (let id = 1; id <= 25; id++) await broker.produce('_schemas', highestIds('.', id));
+  expect((await register('b', avro(['b']))).body).toMatchObject({ id: 26 });
+});
+
+test('highest IDs of new contexts count toward the limit of the registry', async () => {
+  await register('a', avro(['id']));
+  for (let at = 1; at <= 25; at++) await broker.produce('_schemas', highestIds(`.${at}`, 1));
+  expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
+});
+
 test('a record that claims the highest possible ID does not end all registrations', async () => {
   await register('a', avro(['id']));
   const value = JSON.stringify({ highestIds: { '.': 2 ** 31 - 1 } });

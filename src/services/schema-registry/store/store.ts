@@ -8,8 +8,15 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/const
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
+import type { ConsumedMessage } from '../../../client/messages.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
-import { appendAt, createSchemasTopic, MAX_REGISTRY_BYTES, readFrom } from '../../../client/schemas-topic.ts';
+import {
+  appendAt,
+  createSchemasTopic,
+  HIGHEST_IDS_KEY,
+  MAX_REGISTRY_BYTES,
+  readFrom,
+} from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { ScanBudget } from '../../../common/records/scan-budget.ts';
@@ -191,9 +198,7 @@ export class SchemaStore {
         await slices.pause();
         if (copy.offset !== message.offset) return true;
       }
-      copy.budget.spendOnJson(message);
-      const { key, value, timestamp } = message;
-      if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null }, timestamp);
+      applyWithinBudget(copy, message);
     }
     copy.offset = nextOffset;
     return true;
@@ -204,6 +209,20 @@ export class SchemaStore {
     if (failure !== undefined) throw failure;
     return found.get(partitionName(this.#place))!;
   }
+}
+
+/**
+ * Every permanent deletion repeats the highest IDs of all contexts, and a mirror's source can add many contexts. Such a
+ * value takes no memory unless it adds one, so it is charged only then.
+ */
+function applyWithinBudget({ state, budget }: Copy, message: ConsumedMessage): void {
+  const key = message.key?.toString();
+  const isHighestIds = key === HIGHEST_IDS_KEY;
+  const contextCount = state.highestIds.size;
+  budget.spendOnJson(isHighestIds ? { ...message, value: null } : message);
+  if (key !== undefined) state.apply({ key, value: message.value?.toString() ?? null }, message.timestamp);
+  if (isHighestIds && state.highestIds.size > contextCount)
+    budget.spendOnJson({ key: null, value: message.value, headers: [] });
 }
 
 /**
