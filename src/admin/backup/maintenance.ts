@@ -24,6 +24,16 @@ import { type TransferOptions, transferEach } from './transfer.ts';
  */
 const ABANDONED_MS = 24 * 3_600_000;
 
+/** Each backup's metadata is limited, but their number is not. This fits the segments of the largest backup. */
+const MAX_HELD_BYTES = 1024 ** 3;
+/** The approximate memory of a segment's entry, in addition to its key and checksum. */
+const ENTRY_BYTES = 256;
+
+interface VerifyOptions extends TransferOptions {
+  /** Limits the memory for the segments of all verified backups. */
+  readonly maxHeldBytes?: number;
+}
+
 export interface ListedBackup {
   readonly id: string;
   readonly time: string;
@@ -81,7 +91,7 @@ export async function listBackups(store: Store): Promise<ListedBackup[]> {
 /** Reads every object of one or all backups, or of a tiered storage bucket, and reports all that are damaged. */
 export async function verify(
   store: Store,
-  options: TransferOptions & { backupId?: string | undefined },
+  options: VerifyOptions & { backupId?: string | undefined },
 ): Promise<Verification> {
   const { backupId } = options;
   const archive = new Archive(store);
@@ -104,7 +114,8 @@ function report({ key, fault }: DamagedObject, backups: readonly string[] = []):
 }
 
 /** @param previous the backup before the first of `ids` */
-async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions, previous?: Backup) {
+async function verifyBackups(archive: Archive, ids: readonly string[], options: VerifyOptions, previous?: Backup) {
+  let leftBytes = options.maxHeldBytes ?? MAX_HELD_BYTES;
   const damaged: Verification['damaged'][number][] = [];
   const segments = new Map<string, ArchivedSegment>();
   const topicIds = new Set<string>();
@@ -123,7 +134,17 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
-    for (const [key, segment] of segmentsOf(backup)) if (!segments.has(key)) segments.set(key, segment);
+    for (const [key, { id, startOffset, nextOffset, sizeBytes, sha256 }] of segmentsOf(backup)) {
+      if (segments.has(key)) continue;
+      leftBytes -= ENTRY_BYTES + key.length + sha256.length;
+      if (leftBytes < 0) {
+        const excess = `the backups in ${archive.store.name} have too many segments to verify together`;
+        const advice = 'Verify one at a time with --backup, or keep fewer when you prune';
+        throw new BackupError(`${excess} (more than ${segments.size}). ${advice}`);
+      }
+      // Drop unknown properties, which can have any size.
+      segments.set(key, { id, startOffset, nextOffset, sizeBytes, sha256 });
+    }
   }
   for (const [sentence, id] of lastOmittedIn) warnings.push(`backup ${id}: ${sentence}`);
   const total = totalBytes(segments.values());
@@ -173,7 +194,7 @@ async function verifyTier(store: Store, options: TransferOptions): Promise<Verif
   };
 }
 
-export interface PruneOptions extends TransferOptions {
+export interface PruneOptions extends VerifyOptions {
   /** The number of most recent backups to keep. It must be at least 1. */
   readonly keep: number;
   /** Also keeps every backup that is needed to restore to this time or to any later time. */
