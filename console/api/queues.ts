@@ -36,7 +36,7 @@ export function resolveDeadLetters(
   name: string,
   action: 'retry' | 'discard',
   ids: readonly string[] | undefined,
-): Promise<{ count: number }> {
+): Promise<{ count: number; warning?: string }> {
   return post(`${pathOf(name)}/dead-letters/${action}`, ids === undefined ? { all: true } : { ids });
 }
 

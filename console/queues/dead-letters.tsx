@@ -77,6 +77,7 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
   const { data, failure, reload } = useLoaded(`dead letters ${after} ${name}`, load, REFRESH_MS);
   const [checked, setChecked] = useState<readonly string[]>([]);
   const [asked, setAsked] = useState<{ action: 'retry' | 'discard'; ids: readonly string[] | undefined }>();
+  const [warning, setWarning] = useState<string>();
   const letters = data?.deadLetters ?? [];
   const next = data?.next ?? undefined;
   const close = (): void => setAsked(undefined);
@@ -85,7 +86,8 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
     setAfter(page);
   };
   const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
-    const { count } = await resolveDeadLetters(name, action, ids);
+    const { count, warning } = await resolveDeadLetters(name, action, ids);
+    setWarning(warning);
     notify(`${counted(count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
     setChecked([]);
     close();
@@ -108,6 +110,7 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
   return (
     <>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
+      {warning !== undefined && <Danger>Warning: {warning}.</Danger>}
       {data !== undefined && letters.length === 0 && next === undefined && <p className="muted">None.</p>}
       {letters.length > 0 && (
         <DataTable

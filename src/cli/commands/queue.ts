@@ -67,14 +67,15 @@ export const discardDeadLetters = resolving('discard', 'discarded');
 
 function resolving(action: 'retry' | 'discard', done: string) {
   return async (
-    { cluster, output }: Session,
+    { cluster, output, stderr }: Session,
     queue: string,
     ids: readonly string[],
     { all = false },
   ): Promise<void> => {
     if (all === ids.length > 0) throw new UsageError('specify either dead letter IDs or --all');
     const resolved = await resolveDeadLetters(cluster, queue, action, all ? 'all' : ids);
-    output.line(`${count(resolved, 'dead letter')} ${done}`);
-    output.json({ queue, count: resolved });
+    if (resolved.warning !== undefined) stderr.write(`samsa: warning: ${resolved.warning}\n`);
+    output.line(`${count(resolved.count, 'dead letter')} ${done}`);
+    output.json({ queue, ...resolved });
   };
 }

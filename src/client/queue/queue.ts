@@ -1,3 +1,4 @@
+import { KafkaError } from '../../../protocol/errors.ts';
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Message } from '../messages.ts';
@@ -169,8 +170,14 @@ export class Queue<T = unknown> implements AsyncDisposable {
     return this.#resolve('discard', ids);
   }
 
-  #resolve(action: 'retry' | 'discard', ids: string | readonly string[]): Promise<number> {
-    return this.#using((cluster) => resolveDeadLetters(cluster, this.name, action, ids === 'all' ? ids : [ids].flat()));
+  async #resolve(action: 'retry' | 'discard', ids: string | readonly string[]): Promise<number> {
+    const selection = ids === 'all' ? ids : [ids].flat();
+    const { count, warning } = await this.#using((cluster) =>
+      resolveDeadLetters(cluster, this.name, action, selection),
+    );
+    // The result is only a number, so it cannot carry the warning.
+    if (warning !== undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `${warning}; ${count} retried`);
+    return count;
   }
 
   async #using<R>(work: (cluster: Cluster) => Promise<R>): Promise<R> {

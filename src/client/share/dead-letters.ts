@@ -161,8 +161,8 @@ export async function countDeadLetters(cluster: Cluster, queue: string): Promise
 /**
  * Retries or discards dead letters, skipping any that are already resolved, and returns how many it processed. A
  * retried message goes to the queue's retry topic with its attempt count reset. If some dead letters cannot be found or
- * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND. It also rejects with that error after
- * retrying a message whose headers could not be restored.
+ * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND. The `warning` reports messages that were
+ * retried without their headers.
  */
 export async function resolveDeadLetters(
   cluster: Cluster,
@@ -170,7 +170,7 @@ export async function resolveDeadLetters(
   action: 'retry' | 'discard',
   selection: Selection,
   signal?: AbortSignal,
-): Promise<number> {
+): Promise<{ count: number; warning?: string }> {
   const places = selection === 'all' ? undefined : selection.map(parseId);
   const log = await cluster.retrying(() => findLog(cluster, queue));
   if (log === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${queue} has no dead-letter topic`);
@@ -191,7 +191,8 @@ export async function resolveDeadLetters(
     const what = "was retried without the original's headers and timestamp, which it did not hold";
     problems.push(`dead letter ${firstHeaderless}${more(headerlessCount)} ${what}`);
   }
-  if (problems.length === 0) return count;
+  if (problems.length === 0) return { count };
+  if (failureCount === 0) return { count, warning: problems[0]! };
   const done = `${count} ${action === 'retry' ? 'retried' : 'discarded'}`;
   throw new KafkaError('RESOURCE_NOT_FOUND', [...problems, done].join('; '));
 }

@@ -208,6 +208,26 @@ describe('queue state', () => {
     expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, delayed: 1 });
   });
 
+  test('a retry that cannot restore the headers succeeds with a warning', async () => {
+    await post('settings', { deadLetterTopic: 'dlq.jobs' });
+    await add('v');
+    await settle((await awaitMessages())[0], 'reject');
+    await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
+    // These letters are like Apache Kafka's, and their original does not exist.
+    const origin = { group: 'jobs', topic: 'jobs', partition: '0', offset: '9' };
+    const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
+    await broker.produce('dlq.jobs', Array(2).fill({ headers, value: 'v' }));
+    expect(await post('dead-letters/retry', { ids: ['0:1'] })).toMatchObject({
+      status: 200,
+      body: { count: 1, warning: expect.stringContaining("0:1 was retried without the original's headers") },
+    });
+    expect(await cli(broker.port, ['queue', 'retry', 'jobs', '--all'])).toMatchObject({
+      code: 0,
+      stdout: '2 dead letters retried\n',
+      stderr: expect.stringContaining("warning: dead letter 0:2 was retried without the original's headers"),
+    });
+  });
+
   test('a dead letter is republished with its headers, but a forged dead letter is not republished', async () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });

@@ -216,9 +216,17 @@ export const deadLetterSelection = requestBody([], [{ ids: ['0:17'] }], {
   all: { type: 'boolean', description: 'Set this to true to select all dead letters instead of listing them in `ids`' },
 });
 
-export const resolvedCount = objectOf({
-  count: {
-    type: 'integer',
-    description: 'The number of dead letters affected, not counting those that had already been retried or discarded',
+export const resolvedCount = {
+  type: 'object',
+  required: ['count'],
+  properties: {
+    count: {
+      type: 'integer',
+      description: 'The number of dead letters affected, not counting those that had already been retried or discarded',
+    },
+    warning: {
+      type: 'string',
+      description: 'Present if some were retried without their original headers and timestamp',
+    },
   },
-});
+} as const;

@@ -139,7 +139,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
         reserveMemory(request);
         const { cluster } = context.clientOf(request);
         const signal = abortSignalOf(reply.raw, context.stopping);
-        return { count: await resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal) };
+        return resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal);
       },
     );
   }
