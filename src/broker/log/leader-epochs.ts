@@ -25,10 +25,6 @@ export class LeaderEpochs {
     return this.#entries.at(-1);
   }
 
-  get earliest(): EpochEntry | undefined {
-    return this.#entries[0];
-  }
-
   /** Records that `epoch` starts at `startOffset`, and removes conflicting entries. */
   assign(epoch: number, startOffset: number): void {
     const { latest } = this;

@@ -35,10 +35,6 @@ export class ResponseQueue {
   get hasReady(): boolean {
     return this.#ready.length > 0;
   }
-  /** Whether all requests have completed. */
-  get isEmpty(): boolean {
-    return this.#requests.length === 0;
-  }
   /** The oldest request without a response. */
   get next(): InFlightRequest | undefined {
     return this.#requests.at(0);

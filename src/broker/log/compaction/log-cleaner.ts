@@ -146,7 +146,7 @@ export class LogCleaner {
       const { log, checkpoint } = cleanable;
       if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
       // Notice changes of the ISR between compactions.
-      this.#isUnderReplicated(log);
+      this.#trackRecovery(log, this.#options.clock.monotonic());
       await this.#guarded(log, 'compaction', async () => {
         const { topicPartition, config } = log;
         const range = await dirtyRange(log.compactable, checkpoint.cleanerOffset(topicPartition), this.#now());
@@ -164,11 +164,16 @@ export class LogCleaner {
   /** Whether a replica is out of sync, or was so recently that a power failure could undo its catching up. */
   #isUnderReplicated(log: Log): boolean {
     const nowMs = this.#options.clock.monotonic();
+    return nowMs < this.#trackRecovery(log, nowMs) + Math.min(log.config.deleteRetentionMs, WRITEBACK_MS);
+  }
+
+  /** Updates the log's entry in `#recoveredMs` from its current ISR, and returns it. */
+  #trackRecovery(log: Log, nowMs: number): number {
     const recoveredMs = this.#options.isUnderReplicated?.(log.topicPartition)
       ? Number.POSITIVE_INFINITY
       : Math.min(this.#recoveredMs.get(log) ?? Number.NEGATIVE_INFINITY, nowMs);
     this.#recoveredMs.set(log, recoveredMs);
-    return nowMs < recoveredMs + Math.min(log.config.deleteRetentionMs, WRITEBACK_MS);
+    return recoveredMs;
   }
 
   async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
