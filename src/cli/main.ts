@@ -5,6 +5,13 @@ import { ExitCode } from './exit-code.ts';
 import { createProgram, withDefaultCommand } from './program.ts';
 
 process.on('exit', leaveClosedTerminals);
+for (const stream of [process.stdout, process.stderr]) {
+  stream.on('error', (failure: NodeJS.ErrnoException) => {
+    // EPIPE means that the reader has closed the pipe, as in `samsa --help | head -1`. Other errors stay fatal, unless
+    // the command has its own listener.
+    if (failure.code !== 'EPIPE' && stream.listenerCount('error') === 1) throw failure;
+  });
+}
 
 const args = withDefaultCommand(process.argv.slice(2));
 const program = await createProgram(args);

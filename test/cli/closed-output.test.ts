@@ -1,5 +1,5 @@
 /**
- * Checks that long-running commands exit when their output pipe is closed, by running `… | head -1` in a real shell.
+ * Checks that commands exit when their output pipe is closed, by running `… | head -1` in a real shell.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,6 +26,16 @@ test('an uncaught error is printed when standard error is a pipe', async () => {
   const crash = "data:text/javascript,process.once('beforeExit', () => { throw new Error('planted'); })";
   const child = spawn(process.execPath, ['--import', crash, MAIN, '--version']);
   expect(await text(child.stderr)).toContain('Error: planted');
+});
+
+test.each([
+  ['start --help', 'stdout', 0],
+  ['topic --help', 'stdout', 0],
+  ['start --unknown', 'stderr', 2],
+] as const)('samsa %s keeps its exit code when nothing reads its %s', async (command, stream, code) => {
+  const child = spawn(process.execPath, [MAIN, ...command.split(' ')]);
+  child[stream].destroy();
+  expect(await once(child, 'exit')).toEqual([code, null]);
 });
 
 // The pipeline needs a POSIX shell.
