@@ -27,9 +27,10 @@ import { sendMirrorOperation } from './partition-writer.ts';
  * another cluster.
  */
 const CLUSTER_SPECIFIC =
-  /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|internal\.|local\.retention\.)/;
+  /^(?:min\.insync\.replicas$|preallocate$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|internal\.|local\.retention\.)/;
 
-export const CLUSTER_SPECIFIC_NOTE = 'replication, min.insync.replicas and tiering follow the defaults of this cluster';
+export const CLUSTER_SPECIFIC_NOTE =
+  'replication, min.insync.replicas, preallocate and tiering follow the defaults of this cluster';
 /** The number of gaps that a topic's config lists. */
 export const MAX_GAPS = 20;
 /** Each stop can keep a broker busy with abort markers. */
