@@ -65,9 +65,14 @@ export function neverMirrored(definition?: MirrorDefinition): string[] {
   ];
 }
 
-export function selectsTopic({ topics, excludedTopics }: MirrorDefinition): (name: string) => boolean {
+/** @param mirrored the topics that the mirror has created. It copies and promotes them, whatever it selects later. */
+export function selectsTopic(
+  { topics, excludedTopics }: MirrorDefinition,
+  mirrored: Iterable<string> = [],
+): (name: string) => boolean {
+  const kept = new Set(mirrored);
   const [isIncluded, isExcluded] = [topicMatcher(topics), topicMatcher(excludedTopics)];
-  return (name) => isIncluded(name) && (excludedTopics.length === 0 || !isExcluded(name));
+  return (name) => kept.has(name) || (isIncluded(name) && (excludedTopics.length === 0 || !isExcluded(name)));
 }
 
 /**

@@ -110,7 +110,7 @@ export class MetadataSync {
         `ACLs from the source apply to names that this cluster now uses itself; review the ACLs of ${someOf(new Set(claimed))}`,
       );
     };
-    const selects = selectsTopic(definition);
+    const [selects, mayCreate] = [selectsTopic(definition, this.#ownTopics()), selectsTopic(definition)];
     const leftOut = new Set<string>();
     const matches = (name: string): boolean => (selects(name) && name !== localSchemasTopic) || !leftOut.add(name);
     const topics = await this.#withoutForeignQueues(
@@ -132,7 +132,8 @@ export class MetadataSync {
     const slices = source.ports.scheduler?.slices().begin();
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
-      if (isProtected || localTopic(topic.name)) await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+      if ((isProtected && mayCreate(topic.name)) || localTopic(topic.name))
+        await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
     }
     const sync = {
       source,
@@ -308,7 +309,7 @@ export class MetadataSync {
       const ledger = this.#ledger;
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
       const scope = {
-        selectsTopic: isWhole ? undefined : selectsTopic(definition),
+        selectsTopic: isWhole ? undefined : selectsTopic(definition, this.#ownTopics()),
         // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
         isCopy: (identity: string) => ledger.hasSchema(identity),
         copiesMode: false,

@@ -90,6 +90,12 @@ export async function startMirror(
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
   const topics = canCheck ? await checkSource(cluster, name, definition, source) : null;
   const account = new Account();
+  const selects = selectsTopic(definition);
+  const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
+  if (kept.length > 0)
+    account.warn(
+      `the mirror keeps copying ${someOf(kept)}, which it no longer selects; to drop a topic, delete it here`,
+    );
   for (const topic of topics ?? [])
     adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
   if (canCheck)
@@ -120,8 +126,9 @@ function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; ha
 
 async function checkSource(cluster: Cluster, name: string, definition: MirrorDefinition, source: Cluster) {
   const local = await cluster.retrying(() => cluster.metadata(null));
-  const topics = await readTopics(source, selectsTopic(definition));
   const own = (await listMirrorTopics(cluster)).filter(({ mirror }) => mirror === name);
+  const existing = new Set(own.map((topic) => topic.name));
+  const topics = await readTopics(source, selectsTopic(definition, existing));
   const taken = new Set(local.topics.map((topic) => topic.name));
   for (const topic of own) taken.delete(topic.name);
   const conflicts = topics.map((topic) => topic.name).filter((topic) => taken.has(topic));
@@ -131,7 +138,6 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
       `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
     );
   }
-  const existing = new Set(own.map((topic) => topic.name));
   const added = topics.filter((topic) => !existing.has(topic.name));
   await inParallel(added, PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
   return topics;
