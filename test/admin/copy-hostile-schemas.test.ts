@@ -54,7 +54,6 @@ test.each([
   ['too many references', refersTo('a', 1001), 'a'],
   ['a subject of 1,001 characters', schema('a'.repeat(1001), 2), 'a'.repeat(255)],
   ['an oversized key', schema('a'.repeat(20_000), 2), 'a'.repeat(255)],
-  ["a version that would be an own subject's last", schema('own', 2, 2 ** 31 - 1), 'own'],
 ])('a schema with %s is an omission until it is deleted, and only its ID is copied', (_, lost, name) => {
   const { records, omission } = select([lost], [OWN]);
   expect(omission).toContain(`schemas of ${name} cannot be copied`);
@@ -66,6 +65,49 @@ test('a refused schema of another topic is an omission only if a selected schema
   const lost = schema('b-key', 3, 2 ** 31);
   expect(select([lost], [], () => false).omission).toBeUndefined();
   expect(select([lost, refersTo('a', 1)], [], () => false).omission).toContain('of b-key');
+});
+
+function referring(subject: string, id: number, target: string, version: number): SchemaRecord {
+  const references = [{ name: 'r', subject: target, version }];
+  return { key: schema(subject, id).key, value: JSON.stringify({ id, schema: '"R"', references }) };
+}
+
+test.each([2, 2 ** 31 - 1])('version %i is withheld from an own subject until it is deleted or imported', (version) => {
+  const added = schema('own', 2, version);
+  expect(select([OWN, added], [OWN])).toMatchObject({
+    records: [highest({ '.': 2 })],
+    withheld: expect.stringContaining('schemas of own are not copied'),
+  });
+  expect(select([added, { ...added, value: null }], [OWN]).withheld).toBeUndefined();
+  expect(select([OWN, added], [OWN, added])).toMatchObject({ records: [], withheld: undefined, notCopied: [] });
+});
+
+test('a schema that depends on a withheld version is withheld too, so that no later version gives it a meaning', () => {
+  const unaffected = referring('c', 5, 'own', 1);
+  const source = [referring('a', 4, 'b', 1), referring('b', 3, 'own', 2), schema('own', 2, 2), OWN, unaffected];
+  expect(select(source, [OWN])).toMatchObject({
+    records: [unaffected],
+    withheld: expect.stringContaining('schemas of own, b, a are not copied'),
+  });
+});
+
+test('a withheld version that no copied record can need is only a note', () => {
+  const noted = (name: string) => ({ withheld: undefined, notCopied: [expect.stringContaining(`of ${name} `)] });
+  // A schema that is registered again keeps its ID, and replaces its soft-deleted version.
+  expect(select([OWN], [schema('own', 1, 2)])).toMatchObject({ records: [], ...noted('own') });
+  const [own, order] = [schema('pay-value', 1), referring('orders-value', 3, 'pay-value', 1)];
+  const selection = select([own, schema('pay-value', 2, 2), order], [own], (topic) => topic === 'orders');
+  expect(selection).toMatchObject({ records: [order], ...noted('pay-value') });
+});
+
+test('a withheld version whose ID stands for another schema here is a conflict', () => {
+  const other = { key: schema('own', 1, 2).key, value: JSON.stringify({ id: 1, schema: '"long"' }) };
+  expect(select([other], [OWN]).conflict?.message).toContain('schema ID 1 stands for');
+});
+
+test('a source cannot give an own subject an alias, through which producers would register versions', () => {
+  const alias = record({ keytype: 'CONFIG', subject: 'orders-value', magic: 0 }, { alias: 'own' });
+  expect(select([alias], [OWN])).toMatchObject({ records: [], notCopied: [expect.stringMatching(/subjects: own$/)] });
 });
 
 test("Redpanda's and Karapace's records are copied as Samsa would write them", () => {
@@ -128,7 +170,7 @@ test("a source cannot remove an own subject's context or alias, or use up its ve
 });
 
 test("a source cannot make this cluster's deletions too large to write", () => {
-  const { key, value } = schema('own', 2, 2);
+  const { key, value } = schema('other', 2, 2);
   const spellings = Array.from({ length: 100 }, (_, at) => ({
     key: JSON.stringify({ ...JSON.parse(key), tenant: 'x'.repeat(15_000 + at) }),
     value,

@@ -106,8 +106,8 @@ async function sync(
     run: async (steps) => runToEnd(steps),
   };
   try {
-    const { conflict, omission } = await syncSchemas(ports, scope);
-    return { appended: to.log.length - before, problem: conflict?.message ?? omission };
+    const { conflict, omission, withheld } = await syncSchemas(ports, scope);
+    return { appended: to.log.length - before, problem: conflict?.message ?? omission, withheld };
   } catch (failure) {
     if (failure !== FAILURE) throw failure;
     return undefined;
@@ -121,7 +121,7 @@ async function run(seed: number): Promise<number> {
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.float() * items.length)]!;
   const [source, destination, ledger] = [new Registry(), new Registry(), new Set<string>()];
   const selectsTopic = chance(0.5) ? undefined : (topic: string) => topic === 'orders';
-  const [isShared, losesTombstones, idStep] = [chance(0.6), chance(0.3), pick([1, 10, 10])];
+  const [isShared, losesTombstones, idStep] = [chance(0.7), chance(0.3), pick([1, 10, 10])];
   const own = new Set<string>();
   const ownSettings = new Map<string, ['CONFIG' | 'MODE', string, unknown]>();
   /** The highest ID of each context that the source was seen to resolve, so that copied messages may have it. */
@@ -168,8 +168,7 @@ async function run(seed: number): Promise<number> {
     const used = isRestore ? new Set<string>() : ledger;
     const outcome = await sync(source, destination, used, selectsTopic, fault);
     isInterrupted = outcome === undefined && fault!.interrupts;
-    const kept = ownVersions.map(({ subject, version }) => destination.state.version(subject, version));
-    expect(kept, 'own versions').toEqual(ownVersions);
+    expect(destination.versions(ownSubjects), 'own versions').toEqual(ownVersions);
     expect(settingsOf(destination, ownSubjects), 'settings of own subjects').toEqual(settings);
     for (const [type, subject, value] of ownSettings.values())
       expect(destination.setting(type, subject), 'own setting').toBe(value);
@@ -177,15 +176,22 @@ async function run(seed: number): Promise<number> {
     for (const { subject, id } of source.versions())
       seenIds.set(contextOf(subject), Math.max(id, seenIds.get(contextOf(subject)) ?? 0));
     if (outcome === undefined) return;
-    const { problem } = outcome;
-    expect(await sync(source, destination, used, selectsTopic), 'second sync').toEqual({ appended: 0, problem });
-    if (!isShared) expect(problem, 'problem without a cause').toBeUndefined();
+    const { problem, withheld } = outcome;
+    expect(await sync(source, destination, used, selectsTopic), 'second sync').toEqual({ ...outcome, appended: 0 });
+    if (!isShared) expect(problem ?? withheld, 'problem without a cause').toBeUndefined();
     if (problem !== undefined) return;
     if (own.size > 0) sharedSyncs++;
     const selected = [...source.withReferences(SUBJECTS.filter((each) => !selectsTopic || each !== 'pay-value'))];
-    for (const { subject, id, guid } of source.versions(selected)) {
-      const resolved = destination.state.withId(contextOf(subject), id).map((each) => each.guid);
-      expect([...new Set(resolved)], 'schema of an ID').toEqual([guid]);
+    /** The versions that an own subject lacks, and those that depend on one. */
+    const blocked = new Set(
+      source.versions([...own]).filter((each) => !destination.state.version(each.subject, each.version)),
+    );
+    for (const each of blocked) for (const referrer of source.state.referrersOf(each)) blocked.add(referrer);
+    for (const each of source.versions(selected)) {
+      const { subject, id, guid } = each;
+      const resolved = destination.state.withId(contextOf(subject), id).map((found) => found.guid);
+      if (resolved.length > 0 || !blocked.has(each)) expect([...new Set(resolved)], 'schema of an ID').toEqual([guid]);
+      else if (!selectsTopic || subject !== 'pay-value') expect(withheld, 'report of a missing ID').toContain(subject);
     }
     if (isRestore) {
       for (const subject of destination.state.subjects()) own.add(subject);
@@ -199,7 +205,7 @@ async function run(seed: number): Promise<number> {
     // A copy deletes nothing without a tombstone, so it keeps what the source deleted and compacted between two syncs.
     const copied = destination.versions(followed);
     const compared = copied.filter((each) => !losesTombstones || source.state.version(each.subject, each.version));
-    expect(compared, 'incremental copy').toEqual(expected);
+    expect(compared, 'incremental copy').toEqual(expected.filter((each) => !blocked.has(each)));
     if (isShared || losesTombstones) return;
     for (const copy of [fresh, destination]) {
       expect(settingsOf(copy, followed), 'copied settings').toEqual(settingsOf(source, followed));
@@ -257,7 +263,7 @@ async function runSeeds(first: number, count: number): Promise<void> {
   expect(sharedSyncs).toBeGreaterThan(count);
 }
 
-test('copies of random histories keep every ID, follow the source, and leave own subjects alone', () =>
+test('copies of random histories keep or report every ID, follow the source, and leave own subjects alone', () =>
   runSeeds(1, 120));
 
 test('so do the copies of many more histories', { tags: 'long', timeout: 300_000 }, () => runSeeds(1000, 2000));

@@ -595,10 +595,13 @@ async function restoreSchemas(
     copiesMode: true,
   };
   const select = (local: readonly SchemaRecord[]) => {
-    const { records, copies, conflict, notCopied, omission } = runToEnd(selectSchemas(archived, local, scope));
+    const { records, copies, conflict, notCopied, omission, withheld } = runToEnd(
+      selectSchemas(archived, local, scope),
+    );
     if (conflict !== undefined) throw conflict;
     for (const identity of copies) copied.add(identity);
     notCopied.forEach(account.note);
+    if (withheld !== undefined) account.omit(withheld);
     // The backup's warnings, which a restore repeats, may have the same sentence.
     if (omission !== undefined && !account.result.warnings.some((each) => each.endsWith(omission)))
       account.omit(omission);

@@ -1,6 +1,7 @@
 /**
  * Chooses the records that a mirror or restore appends to another schema registry (ADR 0132). It compares the states of
  * the two registries, so the result does not depend on how either got there, or on what compaction has removed.
+ * It never selects a record for one of the destination's own subjects.
  */
 
 import { createHash } from 'node:crypto';
@@ -44,6 +45,8 @@ export interface SchemaSelection {
   readonly conflict: KafkaError | undefined;
   /** Names the subjects with a schema that the selected topics may need, but that cannot be copied. */
   readonly omission: string | undefined;
+  /** Like `omission`, for schemas that would extend one of this cluster's own subjects. Includes the remedy. */
+  readonly withheld: string | undefined;
   /** One sentence for each other kind of record that is left out. */
   readonly notCopied: readonly string[];
 }
@@ -61,7 +64,7 @@ interface Entry {
   readonly identity: string;
   /** The ID and a hash of the schema. Undefined for tombstones and other record types. */
   readonly schema: { readonly id: unknown; readonly content: string } | undefined;
-  readonly references: readonly string[];
+  readonly references: readonly { readonly subject: string; readonly version: unknown }[];
   /** The subject's context, or the one that a CONTEXT record declares. */
   readonly context: string;
   /** The subject that a CONFIG record makes this one an alias of. */
@@ -112,7 +115,7 @@ export function* selectSchemas(
   const { lost, ids: refusedIds } = yield* schemasAmong(refused, source);
   const needed = new Set([...lost].filter((subject) => isSelected(subject, selectsTopic)));
   for (const { subject, references } of latest.values()) {
-    if (selected.has(subject!)) for (const each of references) if (lost.has(each)) needed.add(each);
+    if (selected.has(subject!)) for (const each of references) if (lost.has(each.subject)) needed.add(each.subject);
     yield;
   }
   const selectedContexts = new Set(['.', ...[...selected, ...needed].map(contextOf)]);
@@ -120,7 +123,7 @@ export function* selectSchemas(
 
   const [unselected, protectedSubjects, settings] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const [diverged, vanished] = [new Set<string>(), new Set<string>()];
-  const changes: Entry[] = [];
+  const changes = new Map<string, Entry>();
   let conflict: KafkaError | undefined;
   yield;
   const localIds = new Map<string, string>();
@@ -142,17 +145,15 @@ export function* selectSchemas(
     } else if (subject !== null && !selected.has(subject)) {
       unselected.add(subject);
       continue;
+    } else if (own.has(entry.alias!)) {
+      protectedSubjects.add(entry.alias!);
+      continue;
     } else if (subject !== null && own.has(subject)) {
-      // Such a subject only gets the versions that it lacks. That includes soft-deleted ones, which old messages need.
+      // A version that the subject lacks is withheld below, but its ID can still conflict.
       if (schema === undefined || current?.schema !== undefined) {
         if (schema === undefined || (schema.id === current!.schema!.id && schema.content === current!.schema!.content))
           protectedSubjects.add(subject);
         else conflict ??= conflictOver(`version ${version} of subject ${shortName(subject)}`);
-        continue;
-      }
-      // A huge version number would leave none for this cluster's next version.
-      if (version >= MAX_ID / 2) {
-        needed.add(subject);
         continue;
       }
     } else if (!mayReplace) {
@@ -162,24 +163,33 @@ export function* selectSchemas(
     if (schema !== undefined && (localIds.get(idOf(entry)) ?? schema.content) !== schema.content)
       conflict ??= conflictOver(`schema ID ${context === '.' ? '' : `:${shortName(context)}:`}${schema.id}`);
     // Karapace writes an empty value as a tombstone.
-    changes.push({ ...entry, record: { key: (current ?? entry).record.key, value: record.value || null } });
+    changes.set(slot, { ...entry, record: { key: (current ?? entry).record.key, value: record.value || null } });
   }
-  if (conflict !== undefined || reservesOnly) changes.length = 0;
+  const withheld = yield* withReferrers(changes, ({ subject }) => own.has(subject!));
+  for (const { slot } of withheld) changes.delete(slot);
+  if (conflict !== undefined || reservesOnly) changes.clear();
 
   const result = new Map(local);
-  for (const each of changes) {
+  for (const each of changes.values()) {
     result.set(each.slot, each);
     yield;
   }
-  const [following, subjects] = [new Set<string>(), new Set<string>()];
+  const [following, subjects, resolvedIds] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const [slot, entry] of result) {
     yield;
     const { record, subject, identity, schema } = entry;
+    if (schema !== undefined) resolvedIds.add(idOf(entry));
     if (!record.value || own.has(subject!) || (entry === local.get(slot) && !copies.has(identity))) continue;
     following.add(identity);
     // Nothing is deleted without a tombstone, because a source may also have lost its records by accident.
     if (!latest.has(slot) && entry.type !== 'CONTEXT') vanished.add(subject ?? 'the registry');
     else if (schema !== undefined && selected.has(subject!)) subjects.add(subject!);
+  }
+  const [incomplete, undecodable] = [new Set<string>(), new Set<string>()];
+  for (const each of withheld) {
+    incomplete.add(each.subject!);
+    if (isSelected(each.subject!, selectsTopic) && !resolvedIds.has(idOf(each))) undecodable.add(each.subject!);
+    yield;
   }
 
   // Reserve every ID that the source has given out, whether or not its schema is copied. A lookup then fails, instead
@@ -193,7 +203,7 @@ export function* selectSchemas(
   const raised = [...highest([...given, ...idsOf(versions)])].filter(([name, id]) => id > (reserved.get(name) ?? 0));
   yield;
   const knownContexts = new Set([...storedIds.keys(), ...contextsOf(local.values())]);
-  yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(changes)]);
+  yield* checkContexts(knownContexts, [...raised.map(([context]) => context), ...contextsOf(changes.values())]);
   const reservation = raised.length === 0 ? [] : [highestIdsRecord(new Map([...storedIds, ...raised]))];
 
   const sentences = [
@@ -207,6 +217,10 @@ export function* selectSchemas(
       `the source's deletions and settings are not applied to this cluster's own subjects: ${someOf(protectedSubjects)}`,
     ],
     [
+      incomplete.size,
+      `some versions of ${someOf(incomplete)} are not copied, because they would extend this cluster's own subjects, or refer to a version that would`,
+    ],
+    [
       settings.size,
       `the schema registry keeps its global ${[...settings].join(' and ')}, because other subjects depend on that`,
     ],
@@ -217,7 +231,7 @@ export function* selectSchemas(
     ],
   ] as const;
   return {
-    records: [...reservation, ...changes.map(({ record }) => record)],
+    records: [...reservation, ...Array.from(changes.values(), ({ record }) => record)],
     subjects: [...subjects],
     copies: [...following],
     released: [...copies].filter((identity) => !following.has(identity)),
@@ -226,6 +240,10 @@ export function* selectSchemas(
       needed.size === 0
         ? undefined
         : `some schemas of ${someOf(new Set([...needed].map(shortName)))} cannot be copied, because they are malformed or exceed the registry's limits, so consumers cannot decode the records that use them`,
+    withheld:
+      undecodable.size === 0
+        ? undefined
+        : `some schemas of ${someOf(undecodable)} are not copied, so consumers cannot decode the records that use them. A copy never extends this cluster's own subjects: import the versions that they lack, or delete those subjects permanently`,
     notCopied: sentences.flatMap(([size, sentence]) => (size > 0 ? [sentence] : [])),
   };
 }
@@ -395,7 +413,7 @@ function* withReferences(
   for (const entry of entries) {
     if (entry.subject === null) continue;
     const known = getOrInsert(references, entry.subject, () => []);
-    for (const reference of entry.references) known.push(reference);
+    for (const reference of entry.references) known.push(reference.subject);
     yield;
   }
   const selected = new Set([...references.keys()].filter(matches));
@@ -408,6 +426,29 @@ function* withReferences(
     yield;
   }
   return selected;
+}
+
+/** Returns the matching entries, and all that refer to one of them, directly or indirectly. */
+function* withReferrers(
+  bySlot: ReadonlyMap<string, Entry>,
+  matches: (entry: Entry) => boolean,
+): Generator<undefined, Set<Entry>> {
+  const found = new Set([...bySlot.values()].filter(matches));
+  if (found.size === 0) return found;
+  const referrers = new Map<Entry, Entry[]>();
+  for (const entry of bySlot.values()) {
+    for (const { subject, version } of entry.references) {
+      const target = bySlot.get(slotOf('SCHEMA', subject, version));
+      if (target !== undefined) getOrInsert(referrers, target, () => []).push(entry);
+    }
+    yield;
+  }
+  // The loop also visits the entries that it adds.
+  for (const entry of found) {
+    for (const referrer of referrers.get(entry) ?? []) found.add(referrer);
+    yield;
+  }
+  return found;
 }
 
 function* entriesOf(records: readonly SchemaRecord[], keeps = (_: Entry) => true): Generator<undefined, Entry[]> {
@@ -434,7 +475,7 @@ function entryOf(record: SchemaRecord): Entry[] {
     const type = key.keytype;
     const version = Number(key.version ?? value.version);
     const isVersion = type === 'SCHEMA';
-    const slot = type === 'NOOP' ? record.key : JSON.stringify([type, subject ?? [context], isVersion ? version : 0]);
+    const slot = type === 'NOOP' ? record.key : slotOf(type, subject ?? [context], isVersion ? version : 0);
     const content = () => hashOf([value.schemaType ?? 'AVRO', value.schema, references]);
     return [
       {
@@ -446,7 +487,10 @@ function entryOf(record: SchemaRecord): Entry[] {
         isDeleted: value.deleted === true,
         identity: hashOf([slot, isVersion ? [value.id, value.schema] : record.value]),
         schema: isVersion && record.value ? { id: value.id, content: content() } : undefined,
-        references: references.flatMap((each) => subjectOf(Object(each).subject, context) ?? []),
+        references: references.flatMap((each) => {
+          const target = subjectOf(Object(each).subject, context);
+          return target === null ? [] : { subject: target, version: Object(each).version };
+        }),
         context,
         alias: key.keytype === 'CONFIG' ? subjectOf(value.alias, context) : null,
         isValid: (subject ?? context).length <= MAX_NAME_CHARS && isValid(record, key, value, subject),
@@ -455,6 +499,10 @@ function entryOf(record: SchemaRecord): Entry[] {
   } catch {
     return [];
   }
+}
+
+function slotOf(type: unknown, scope: string | [context: string], version: unknown): string {
+  return JSON.stringify([type, scope, version]);
 }
 
 function hashOf(value: unknown): string {

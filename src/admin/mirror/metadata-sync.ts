@@ -79,7 +79,10 @@ export class MetadataSync {
   #checkedAtMs = 0;
   /** The result of the last schema sync, which holds for as long as the registries' end offsets and batch limit do. */
   #schemas:
-    | ({ readonly endOffsets: string; readonly subjects: number } & Pick<SchemaSelection, 'notCopied' | 'omission'>)
+    | ({ readonly endOffsets: string; readonly subjects: number } & Pick<
+        SchemaSelection,
+        'notCopied' | 'omission' | 'withheld'
+      >)
     | undefined;
   /** The last refusal to copy schemas, for their size or a conflict. It holds like `#schemas`, but also expires. */
   #refusal: { readonly endOffsets: string; readonly untilMs: number; readonly failure: KafkaError } | undefined;
@@ -322,7 +325,7 @@ export class MetadataSync {
         setCopies: (identities) => ledger.setSchemas(identities),
         run: (steps) => runInSlices(source, steps),
       };
-      const { subjects, conflict, notCopied, omission } = await syncSchemas(ports, scope).catch(
+      const { subjects, conflict, notCopied, omission, withheld } = await syncSchemas(ports, scope).catch(
         async (failure: unknown) => {
           await this.#reserveSchemaIds(topic, { notes });
           if (isTooLarge(failure)) refuse(failure);
@@ -333,10 +336,11 @@ export class MetadataSync {
         refuse(conflict);
         throw conflict;
       }
-      this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission };
+      this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission, withheld };
     }
-    const { notCopied, omission } = this.#schemas;
+    const { notCopied, omission, withheld } = this.#schemas;
     notes.push(...notCopied);
+    if (withheld !== undefined) problems.push(`${withheld}. To do without them, promote with --force`);
     if (omission !== undefined)
       problems.push(
         `${omission}. Delete them in the source, permanently or with tombstones in ${topic}, raise max.message.bytes of this cluster's ${localSchemasTopic} if they are only too large, or promote with --force`,

@@ -12,6 +12,7 @@ import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/gro
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import * as schemaCopies from '../../../src/admin/copy/schemas.ts';
 import { readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { readTopics } from '../../../src/admin/copy/topics.ts';
 import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
@@ -160,6 +161,56 @@ it.each(['mirror', 'restore'])(
     for (const text of ['payroll-value', 'orders-key', 'global']) expect(notCopied.join()).toContain(text);
   },
 );
+
+it.each(['mirror', 'restore'])("a %s adds no version to the destination's own subject, and reports it", async (how) => {
+  const { world, old, fresh } = await start();
+  const own = schema('pay-value', 1);
+  const second = record({ ...JSON.parse(own.key), version: 2 }, { id: 2, schema: '"long"' });
+  const order = schema('orders-value', 3, { references: [{ name: 'p', subject: 'pay-value', version: 2 }] });
+  await register(world, old, [own, second, order]);
+  await register(world, fresh, [own]);
+  const topics = ['orders'];
+  const [note, problem] = [/versions of pay-value, orders-value /, /schemas of orders-value .*cannot decode/];
+  await (how === 'mirror' ? world.mirror(old, fresh, { topics }) : world.backUp(old));
+  await world.run(8000);
+  const reported =
+    how === 'mirror'
+      ? (await world.finish(describeMirror(fresh.cluster, 'old'))).problems
+      : (await world.restore(fresh, { topics, dryRun: true })).warnings;
+  const { notCopied } = await (how === 'mirror'
+    ? world.promote(fresh, { force: true })
+    : world.restore(fresh, { topics }));
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([own, reservation(3)]);
+  expect(reported).toEqual([expect.stringMatching(problem)]);
+  for (const text of [note, problem]) expect(notCopied).toContainEqual(expect.stringMatching(text));
+});
+
+it('a topic stays in its mirror, with its offsets and schemas, if a restart no longer selects it', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'other' }));
+  await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 10 }]));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 100 }]));
+  await register(world, old, [schema('orders-value', 1)]);
+  const { warnings } = await world.mirror(old, fresh, { topics: ['other'] });
+  expect((await world.promote(fresh)).topics).toEqual(['orders', 'other']);
+  expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).toMatchObject([{ offset: 100 }]);
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([schema('orders-value', 1)]);
+  expect(warnings).toEqual([expect.stringContaining('keeps copying orders,')]);
+});
+
+it.each(['mirror', 'restore'] as const)('a %s does not copy preallocate', async (how) => {
+  const { world, old, fresh } = await start();
+  await world.finish(
+    ensureTopic(old.cluster, { name: 'large', configs: { preallocate: 'true', 'segment.bytes': '1048576' } }),
+  );
+  await world.move(how, old, fresh);
+  const [copy] = await world.finish(readTopics(fresh.cluster, (name) => name === 'large'));
+  expect(copy!.configs).toHaveProperty(['segment.bytes']);
+  expect(copy!.configs).not.toHaveProperty('preallocate');
+});
 
 it('a mirror of all topics follows deletions of the subjects that it copied, but never the global mode', async () => {
   const { world, old, fresh } = await start();
