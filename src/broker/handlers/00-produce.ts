@@ -27,6 +27,7 @@ import {
   authorizeExtension,
   isSentByBroker,
   ScheduledRecords,
+  senderOf,
   startExtension,
 } from './produce-extensions/extensions.ts';
 import type { PartitionWrite, ProduceCall, ProduceRequest } from './produce-extensions/partition-write.ts';
@@ -252,7 +253,12 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   }
 
   get client(): string {
-    return poolClientOf(this.produce.context);
+    return this.isUrgent ? senderOf(this.produce) : poolClientOf(this.produce.context);
+  }
+
+  /** True for the batches of `sendBatch`. A broker's other batches have no transactional ID, and keep their order. */
+  get isUrgent(): boolean {
+    return this.produce.isFromBroker && this.produce.request.transactionalId !== null;
   }
 
   start(records: Buffer | null): void {

@@ -15,6 +15,7 @@ import {
   type AppendOrigin,
   type LeaderAppend,
   type PendingAppend,
+  rejectOvertaken,
 } from './appends/appender.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
@@ -94,15 +95,21 @@ export class Log {
       options.diskSpace,
       options.mirrorLimits,
       (...late) => this.#prepare(...late, true),
+      (appends) => this.#queue.putBack(appends),
     );
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
-    this.#queue = new WorkQueue((appends) => {
-      const successor: Log | undefined = this.#successor;
-      if (successor === undefined) return this.#appender.appendAll(appends);
-      for (const append of appends) successor.#enqueue(append);
-      return undefined;
-    }, writes.schedule);
+    this.#queue = new WorkQueue<PendingAppend>({
+      appendAll: (appends) => {
+        const successor: Log | undefined = this.#successor;
+        if (successor === undefined) return this.#appender.appendAll(appends);
+        for (const append of appends) successor.#enqueue(append);
+        return undefined;
+      },
+      isObsolete: (append) => this.#appender.isFenced(append),
+      onOvertaking: rejectOvertaken,
+      schedule: writes.schedule,
+    });
   }
 
   get directory(): string {
@@ -249,7 +256,7 @@ export class Log {
   /**
    * Validates batches, assigns their offsets and leader epoch, and appends them. The log takes ownership of `records`.
    * Clients may append only one batch per call, while coordinators and the Raft leader may append several. Appends are
-   * written in call order, and pending appends share a write.
+   * written in call order, unless they are urgent (see `AppendListener`), and pending appends share a write.
    * @param listener receives a `KafkaError` if the append is rejected: NOT_LEADER_OR_FOLLOWER if a later epoch started
    * before the write, or an `InvalidRecordError` listing the invalid records
    */
@@ -298,18 +305,19 @@ export class Log {
       this.#successor.#append(records, source, listener);
       return;
     }
-    const isOpen = this.#state.life === 'open';
+    // A mirror partition rejects client batches, so its own appends must not wait for their preparation.
+    const isWritable = this.#state.life === 'open' && this.#state.config.mirror === null;
     const preparation =
-      source.origin === 'replication' || source.origin === 'mirror' || !isOpen
+      source.origin === 'replication' || source.origin === 'mirror' || !isWritable
         ? undefined
         : this.#prepare(records, source.origin, listener);
-    this.#enqueue({ records, source, preparation, listener });
+    this.#enqueue({ records, source, preparation, listener, isOvertaken: false });
   }
 
   #enqueue(append: PendingAppend): void {
     if (this.#successor !== undefined) this.#successor.#enqueue(append);
     else if (this.#state.life !== 'open') append.listener.refused(this.#state.refusal());
-    else this.#queue.append(append, append.preparation?.done);
+    else this.#queue.append(append);
   }
 
   #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener, isNeeded = false): Preparation | undefined {

@@ -41,7 +41,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     budget: new DeadLetterBudget(clock),
     warn,
     createTopic: (name, configs) => topics.createWith(name, configs),
-    produce: brokerProducer(brokerClient),
+    produce: brokerProducer(brokerClient, { connection: 'dead letters' }),
   };
   const shares = new SharePartitions({
     image,

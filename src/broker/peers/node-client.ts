@@ -5,6 +5,7 @@ import type { Address } from '../../client/client-config.ts';
 import { type BrokerLink, ConnectionPool } from '../../client/connection-pool.ts';
 import { LocalLink } from '../../client/local/local-link.ts';
 import { LocalRequests } from '../../client/local/local-requests.ts';
+import { OWN_LISTENER } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
@@ -86,7 +87,7 @@ function linkTo({ serve, clientId }: ThisNode): BrokerLink {
   const requests = new LocalRequests({
     serve,
     clientId,
-    identity: { listenerName: '', securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
+    identity: { listenerName: OWN_LISTENER, securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
     // No size limit is needed, because the request's size was already checked when the client sent it.
     maxRequestBytes: Number.POSITIVE_INFINITY,
   });

@@ -2,7 +2,7 @@
  * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
  * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
  * batch, and the target partition discards it if it is a duplicate. Targets are handled independently, but share a
- * limited number of permits and one connection per broker (see docs/security.md).
+ * limited number of permits, of which each owner gets a share (ADR 0151).
  */
 
 import { setMaxListeners } from 'node:events';
@@ -14,7 +14,7 @@ import { incrementSequence } from '../../../protocol/records/record.ts';
 import { scheduleId } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
-import type { Semaphore } from '../../common/async/semaphore.ts';
+import type { SharedSemaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
@@ -22,6 +22,7 @@ import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import { tombstone } from './decisions.ts';
+import type { IndexEntry } from './message-index.ts';
 import type { Delivery, ScheduledMessage, SchedulerRecord, TargetKey } from './records.ts';
 import type { SchedulerState, Target } from './scheduler-state.ts';
 
@@ -84,13 +85,19 @@ export interface DeliveryPorts {
   readonly producerIds: { next(): Promise<number> };
   readonly maxMessageBytes: (topic: string) => number;
   /** Sends a batch to the target partition's leader with acks=all. Rejects with a `KafkaError` if the write fails. */
-  readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
+  readonly produce: (
+    client: string,
+    leaderId: number,
+    topic: TopicImage,
+    partition: number,
+    batch: Buffer,
+  ) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   /** Limits the number of concurrent deliveries, each of which has at most `MAX_BYTES` or a single message. */
-  readonly permits: Semaphore;
+  readonly permits: SharedSemaphore;
   /** Limits the total size of the larger messages that are being delivered. Small ones never wait for it. */
-  readonly largePermits: Semaphore;
+  readonly largePermits: SharedSemaphore;
   /**
    * Calls `work` once the deliveries have time left in a turn of the event loop. Nothing else makes them yield if their
    * messages are cached.
@@ -248,9 +255,11 @@ export class Deliveries {
     let failures = 0;
     while (!signal.aborted && this.#dueMs(target, progress) <= dueClock.now()) {
       try {
-        const bytes = Math.max(MAX_BYTES, this.#nextBytes(target));
-        const deliver = () => permits.run(signal, () => this.#deliver(target, progress, bytes));
-        await (bytes > MAX_BYTES ? largePermits.run(signal, deliver, bytes) : deliver());
+        const first = this.#firstMessage(target);
+        const bytes = Math.max(MAX_BYTES, first?.bytes ?? 0);
+        const payer = first === undefined ? '' : this.#state.usage.numbered(first.account).payer;
+        const deliver = () => permits.run(payer, signal, () => this.#deliver(target, progress, bytes, payer));
+        await (bytes > MAX_BYTES ? largePermits.run(payer, signal, deliver, bytes) : deliver());
         failures = 0;
         const pauseMs = progress.resumeMs - clock.monotonic();
         if (pauseMs > 0) await sleep(clock, pauseMs, signal);
@@ -264,15 +273,15 @@ export class Deliveries {
     this.#arm(target);
   }
 
-  /** The size of the message that the target's next batch starts with. */
-  #nextBytes({ number, delivery }: Target): number {
+  /** The message that the target's next batch starts with. */
+  #firstMessage({ number, delivery }: Target): IndexEntry | undefined {
     const { index } = this.#state;
     const [id] = delivery?.ids ?? index.due(number, this.#ports.dueClock.now(), 1);
-    return id === undefined ? 0 : (index.get(id)?.bytes ?? 0);
+    return id === undefined ? undefined : index.get(id);
   }
 
   /** Delivers one batch. After a failure at any step, calling it again continues from the replayed state. */
-  async #deliver(target: Target, progress: Progress, permittedBytes: number): Promise<void> {
+  async #deliver(target: Target, progress: Progress, permittedBytes: number, payer: string): Promise<void> {
     const { clock, image, inTurn, produce, stats } = this.#ports;
     const { topicId, partition } = target.key;
     const topic = image().topicsById.get(topicId);
@@ -297,7 +306,8 @@ export class Deliveries {
     const isOwn = this.#producers.get(name)?.producerId === producerId;
     this.#producers.delete(name);
     try {
-      await produce(image().topicsById.get(topicId)?.partitions.get(partition)?.leader ?? -1, topic, partition, batch);
+      const leaderId = image().topicsById.get(topicId)?.partitions.get(partition)?.leader ?? -1;
+      await produce(payer, leaderId, topic, partition, batch);
     } catch (failure) {
       stats.failures++;
       if (!REJECTIONS.has(toKafkaError(failure).error)) throw failure;

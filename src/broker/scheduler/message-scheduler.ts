@@ -7,7 +7,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { KeyedMutex, Mutex } from '../../common/async/mutex.ts';
 import { type Scheduler, TurnBudget } from '../../common/async/scheduler.ts';
-import { Semaphore } from '../../common/async/semaphore.ts';
+import { Semaphore, SharedSemaphore } from '../../common/async/semaphore.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
@@ -41,6 +41,8 @@ const MAX_EXPIRED_RECEIPTS = 500;
 const MAX_CONCURRENT_DELIVERIES = 64;
 /** A delivery holds several copies of its message. */
 const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
+/** The fraction of those limits that one owner may use. */
+const OWNER_SHARE = 0.75;
 /** A read returns a whole batch, in which even a small message may have a neighbor of 16 MiB. */
 const MAX_CONCURRENT_READS = 4;
 
@@ -70,8 +72,8 @@ export class MessageScheduler implements Coordinator {
   readonly #stale = new Map<number, number>();
   /** Locked for a partition while it stores a large request. */
   readonly #backlogs = new KeyedMutex();
-  readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
-  readonly #largePermits = new Semaphore(() => MAX_LARGE_DELIVERY_BYTES);
+  readonly #permits = new SharedSemaphore(MAX_CONCURRENT_DELIVERIES, OWNER_SHARE * MAX_CONCURRENT_DELIVERIES);
+  readonly #largePermits = new SharedSemaphore(MAX_LARGE_DELIVERY_BYTES, OWNER_SHARE * MAX_LARGE_DELIVERY_BYTES);
   readonly #reads = new Semaphore(() => MAX_CONCURRENT_READS);
   readonly #turns: TurnBudget;
   readonly #upkeep: BackgroundTasks;

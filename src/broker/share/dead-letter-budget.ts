@@ -1,6 +1,5 @@
 /** Limits the memory and the storage that each client's dead letters take, across all groups and partitions (ADR 0128). */
-import { Semaphore } from '../../common/async/semaphore.ts';
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { SharedSemaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 
 /** The size of the records in progress. Each of them exists in up to four copies. */
@@ -15,8 +14,7 @@ const EXCESS_BURST_MS = 20_000;
 
 export class DeadLetterBudget {
   readonly #clock: Clock;
-  readonly #memory = new Semaphore(() => BROKER_BYTES);
-  readonly #memoryOf = new Map<string, Semaphore>();
+  readonly #memory = new SharedSemaphore(BROKER_BYTES, CLIENT_BYTES);
   /** For each client, the monotonic time at which its excess is paid off. */
   readonly #paidAtMs = new Map<string, number>();
 
@@ -25,13 +23,8 @@ export class DeadLetterBudget {
   }
 
   /** Runs `work` once `bytes` are free. Work that needs more than the limit runs alone. */
-  async reserve<T>(client: string, bytes: number, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    const own = getOrInsert(this.#memoryOf, client, () => new Semaphore(() => CLIENT_BYTES));
-    try {
-      return await own.run(signal, () => this.#memory.run(signal, work, bytes), bytes);
-    } finally {
-      if (this.#memoryOf.get(client)?.isIdle) this.#memoryOf.delete(client);
-    }
+  reserve<T>(client: string, bytes: number, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return this.#memory.run(client, signal, work, bytes);
   }
 
   charge(client: string, excessBytes: number): void {

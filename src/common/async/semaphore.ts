@@ -44,3 +44,26 @@ export class Semaphore {
     }
   }
 }
+
+/** A semaphore with a second, lower limit for each client, so that one client cannot make the others wait. */
+export class SharedSemaphore {
+  readonly #all: Semaphore;
+  readonly #share: number;
+  readonly #byClient = new Map<string, Semaphore>();
+
+  constructor(size: number, share: number) {
+    this.#all = new Semaphore(() => size);
+    this.#share = share;
+  }
+
+  /** See `Semaphore.run`. */
+  async run<T>(client: string, signal: AbortSignal | undefined, work: () => Promise<T>, slots = 1): Promise<T> {
+    const own = this.#byClient.get(client) ?? new Semaphore(() => this.#share);
+    this.#byClient.set(client, own);
+    try {
+      return await own.run(signal, () => this.#all.run(signal, work, slots), slots);
+    } finally {
+      if (this.#byClient.get(client)?.isIdle) this.#byClient.delete(client);
+    }
+  }
+}

@@ -1,6 +1,9 @@
 /** Parses listener lists (`NAME://host:port,…`) and the listener security protocol map. */
 import { ConfigError } from './config-error.ts';
 
+/** The listener name of the requests that a node sends to itself. */
+export const OWN_LISTENER = '';
+
 export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
-import type { BatchOptions } from '../../../protocol/records/builder.ts';
-import type { AppendInfo, Log, LogOptions } from '../../../src/broker/log/log.ts';
+import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
+import type { AppendInfo, AppendOrigin, Log, LogOptions } from '../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import {
@@ -11,7 +11,7 @@ import {
   type RunOptions,
 } from '../../../src/common/platform/workers/executor.ts';
 import { seeds } from '../../support/long.ts';
-import { append, batch, DIRECTORY, openLog, readAll } from './fixture.ts';
+import { append, batch, DIRECTORY, marker, NOW, openLog, readAll, valuesIn } from './fixture.ts';
 
 /**
  * An executor that holds back every job until the test completes it, so that the test controls the order in which jobs
@@ -243,6 +243,92 @@ describe('appends that are recompressed in a worker', () => {
       );
     }
   });
+});
+
+describe('an urgent append', () => {
+  const urgent = (log: Log, records: Buffer, origin: AppendOrigin = 'client', leaderEpoch = 0) =>
+    new Promise<AppendInfo>((appended, refused) =>
+      log.startAppend(records, { leaderEpoch, origin }, { appended, refused, isUrgent: true }),
+    );
+
+  it('overtakes batches that wait for a worker and the work behind them, which keep their order', async () => {
+    const { log, executor } = await bench();
+    const others = [append(log, large('a')), log.settled(), log.deleteOldSegments(), append(log, batch(['b']))];
+    await turns();
+    void urgent(log, batch(['c']));
+    await turns();
+    expect(await names(log)).toEqual(['0:c']);
+    executor.held[0]!.finish();
+    await Promise.all(others);
+    expect(await names(log)).toEqual(['0:c', '1:a', '2:b']);
+  });
+
+  it('waits for its own preparation, but not for that of another urgent append', async () => {
+    const { log, executor } = await bench();
+    for (const name of ['a', 'b']) void urgent(log, large(name));
+    await turns();
+    executor.held[1]!.finish();
+    await turns();
+    expect(await names(log)).toEqual(['0:b']);
+  });
+
+  it('overtakes a batch whose need for a worker is found only when it is validated', async () => {
+    const { log, executor, clock } = await bench({ compressionType: 'producer' });
+    const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('1000') }];
+    const delayed = buildBatch([{ timestamp: NOW, key: null, value: Buffer.alloc(LARGE_BYTES), headers }]);
+    const listener = { scheduled() {}, appended() {}, refused() {} };
+    log.startAppend(delayed, { leaderEpoch: 0, origin: 'client' }, listener);
+    const last = append(log, batch(['a']));
+    void urgent(log, batch(['b']));
+    await turns();
+    await clock.advance(1);
+    await turns();
+    expect(await names(log)).toEqual(['0:b']);
+    executor.held[0]!.finish();
+    await last;
+    expect(await valuesIn(log)).toEqual(['b', 'a']);
+  });
+
+  it('follows the start of its leader epoch, which does not wait for the batches of the previous one', async () => {
+    const { log } = await bench();
+    const events: unknown[] = [];
+    void errorOf(append(log, large('a'))).then((error) => events.push(error));
+    await turns();
+    log.beginEpoch(1, 'leader', (startOffset) => events.push(startOffset));
+    void urgent(log, batch(['b']), 'client', 1);
+    await turns();
+    expect(new Set(events)).toEqual(new Set(['NOT_LEADER_OR_FOLLOWER', 0]));
+    expect(await names(log)).toEqual(['0:b']);
+  });
+
+  it("does not let a batch that its marker overtook join the producer's next transaction", async () => {
+    const { log, executor } = await bench();
+    const verify = (producerId: number, baseSequence: number) =>
+      log.producers.beginVerification({ producerId, producerEpoch: 0, baseSequence }, false, 0)!.end();
+    const write = (name: string, producerId: number) =>
+      log.appendAsLeader(large(name, { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true }), {
+        leaderEpoch: 0,
+        origin: 'client',
+        mustBeVerified: true,
+      });
+    verify(5, 0);
+    verify(6, 0);
+    const outcomes = Promise.all([errorOf(write('aborted', 5)), errorOf(write('other', 6))]);
+    void urgent(log, marker('abort', 5), 'coordinator');
+    await turns();
+    expect(log.logEndOffset).toBe(1);
+    verify(5, 1);
+    for (const { finish } of executor.held) finish();
+    expect(await outcomes).toEqual(['REQUEST_TIMED_OUT', 'none']);
+    expect(await names(log)).toEqual(['1:other']);
+  });
+});
+
+it("a mirror partition rejects a client's batch without preparing it", async () => {
+  const { log, executor } = await bench({ mirror: { mirror: 'm', source: 's', isStopping: false, error: null } });
+  const outcome = errorOf(append(log, large('a')));
+  expect(executor.held).toEqual([]);
+  expect(await outcome).toBe('POLICY_VIOLATION');
 });
 
 /** A random batch: large or small, any codec, idempotent or not, and occasionally with a corrupt byte. */

@@ -1,15 +1,16 @@
 import { expect, test } from 'vitest';
 import { Deliveries } from '../../../src/broker/scheduler/deliveries.ts';
 import { SchedulerState } from '../../../src/broker/scheduler/scheduler-state.ts';
-import { Semaphore } from '../../../src/common/async/semaphore.ts';
+import { SharedSemaphore } from '../../../src/common/async/semaphore.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-test('large messages that are due together are read within a budget, and do not hold up small ones', async () => {
+/** Returns the indexes of the messages that are read, if each has its own partition and no delivery ever ends. */
+async function started(messages: readonly (readonly [owner: string, bytes: number])[], permits: object) {
   const clock = new SimulatedClock();
   const state = new SchedulerState();
   const topicId = 'AAAAAAAAAAAAAAAAAAAAAg';
-  for (const [id, bytes] of [1e6, 1e6, 1e6, 1e6, 10].entries()) {
-    const value = { topicId, partition: id, dueMs: 0, owner: 'a', key: null, value: Buffer.alloc(bytes), headers: [] };
+  for (const [id, [owner, bytes]] of messages.entries()) {
+    const value = { topicId, partition: id, dueMs: 0, owner, key: null, value: Buffer.alloc(bytes), headers: [] };
     state.replay(id, -1, { kind: 'message', key: { id }, value });
   }
   const offsets: number[] = [];
@@ -20,10 +21,24 @@ test('large messages that are due together are read within a budget, and do not 
     image: () => ({ topicsById: new Map([[topicId, { name: 't' }]]), configs: () => new Map() }),
     maxMessageBytes: () => 2e6,
     inTurn: async (work: () => unknown) => work(),
-    permits: new Semaphore(() => 64),
-    largePermits: new Semaphore(() => 2.5e6),
+    permits: new SharedSemaphore(64, 64),
+    largePermits: new SharedSemaphore(2.5e6, 2.5e6),
+    ...permits,
   };
   new Deliveries(state, log as never, ports as never).start();
   await clock.advance(1000);
-  expect(offsets.sort()).toEqual([0, 1, 4]);
+  return offsets.sort();
+}
+
+test('large messages that are due together are read within a budget, and do not hold up small ones', async () => {
+  const messages = [1e6, 1e6, 1e6, 1e6, 10].map((bytes) => ['a', bytes] as const);
+  expect(await started(messages, {})).toEqual([0, 1, 4]);
+});
+
+test.each([
+  [10, { permits: new SharedSemaphore(3, 2) }],
+  [1e6, { largePermits: new SharedSemaphore(3.5e6, 2.5e6) }],
+])("one owner's slow deliveries of %i bytes leave permits for others", async (bytes, permits) => {
+  const messages = [...'aaaab'].map((owner) => [owner, bytes] as const);
+  expect(await started(messages, permits)).toEqual([0, 1, 4]);
 });

@@ -4,14 +4,17 @@ import { Ring } from '../../../src/common/collections/ring.ts';
 
 describe('Ring', () => {
   it('behaves like an array', () => {
-    const step = fc.oneof(fc.record({ push: fc.integer() }), fc.constantFrom('shift', 'clear'));
+    const step = fc.oneof(fc.record({ push: fc.integer() }), fc.integer(), fc.constantFrom('shift', 'clear'));
     fc.assert(
       fc.property(fc.array(step, { maxLength: 500 }), fc.integer({ min: 1, max: 20 }), (steps, capacity) => {
         const ring = new Ring<number>(capacity);
         const model: number[] = [];
         for (const each of steps) {
           if (each === 'shift') expect(ring.shift()).toBe(model.shift());
-          else if (typeof each === 'object') {
+          else if (typeof each === 'number') {
+            ring.unshift(each);
+            model.unshift(each);
+          } else if (typeof each === 'object') {
             ring.push(each.push);
             model.push(each.push);
           } else {

@@ -15,11 +15,13 @@
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
+import { OWN_LISTENER } from '../../../common/config/listeners.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
 import type { AppendInfo } from '../../log/appends/appender.ts';
 import { WAITING_BYTES } from '../../log/appends/prepare.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { mayDoToCluster } from '../access/access.ts';
+import type { ClientSession } from '../request-context.ts';
 import type { PartitionWrite, ProduceCall } from './partition-write.ts';
 import { isSchedulerRequest, serveBroker, serveClient, serveCopies } from './scheduling.ts';
 
@@ -29,15 +31,29 @@ export { ScheduledRecords } from './scheduling.ts';
 const BROKER_CLIENT_ID = /^broker-(\d+)$/;
 
 /**
- * Whether the request comes from another broker that is writing scheduled messages or dead letters. Those messages have
+ * Whether the request comes from a broker, even this one, that writes scheduled messages or dead letters. They have
  * already been authorized and counted against a client's quota. Without an authorizer, every client has the
  * ClusterAction permission, so a broker proves its identity with its incarnation ID (see `sendBatch`).
  */
 export function isSentByBroker({ request, context, broker }: ProduceCall): boolean {
   const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
-  if (id === undefined || context.listenerName !== broker.config.interBrokerListenerName) return false;
+  if (id === undefined) return false;
+  if (context.listenerName !== broker.config.interBrokerListenerName && context.listenerName !== OWN_LISTENER)
+    return false;
   if (broker.authorizer !== null) return mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);
   return request.transactionalId === broker.image().brokers.get(Number(id))?.incarnationId;
+}
+
+const senders = new WeakMap<ClientSession, string>();
+let senderCount = 0;
+
+/**
+ * Names the connection of a broker's request, which stands for the user that the broker writes for (see
+ * `brokerProducer`). Their batches thereby take turns in the worker threads.
+ */
+export function senderOf({ context: { session } }: ProduceCall): string {
+  if (!senders.has(session)) senders.set(session, `(broker connection ${senderCount++})`);
+  return senders.get(session)!;
 }
 
 /**

@@ -6,6 +6,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
 import { nextTurn } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
@@ -41,6 +42,11 @@ export interface AppendListener {
    * worker thread.
    */
   readonly client?: string;
+  /**
+   * Whether the append may overtake others that wait for a preparation. This is for the broker's own writes, which hold
+   * connections and permits that all users share. They must not depend on each other's order (ADR 0151).
+   */
+  readonly isUrgent?: boolean;
   /** See `PrepareRules`. */
   readonly roomBytes?: number;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
@@ -79,6 +85,23 @@ export interface PendingAppend {
   /** Work that must finish before the append is staged; `undefined` if the batches need none. */
   preparation: Preparation | undefined;
   readonly listener: AppendListener;
+  /** See `rejectOvertaken`. */
+  isOvertaken: boolean;
+}
+
+/**
+ * Marks for rejection the waiting batches of producers whose markers are written ahead of them. Such a batch was
+ * admitted to the transaction that now ends, and could otherwise pass the checks as a part of the next one. If its
+ * producer still wants it, the retry is verified again.
+ */
+export function rejectOvertaken(urgent: readonly PendingAppend[], waiting: readonly PendingAppend[]): void {
+  const ending = new Set(urgent.filter(({ source }) => source.origin === 'coordinator').map(producerIdOf));
+  if (ending.size === 0) return;
+  for (const each of waiting) each.isOvertaken ||= each.source.origin === 'client' && ending.has(producerIdOf(each));
+}
+
+function producerIdOf({ records }: PendingAppend): bigint | undefined {
+  return records.length < BATCH_HEADER_BYTES ? undefined : records.readBigInt64BE(PRODUCER_ID);
 }
 
 /** Starts preparing batches that have turned out to need it. Returns `undefined` if the log has no executor. */
@@ -107,6 +130,7 @@ export class Appender {
   readonly #diskSpace: DiskSpace | undefined;
   readonly #mirrorLimits: MirrorLimits | undefined;
   readonly #prepareLate: PrepareLate;
+  readonly #putBack: (appends: readonly PendingAppend[]) => void;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -119,7 +143,9 @@ export class Appender {
     diskSpace: DiskSpace | undefined,
     mirrorLimits: MirrorLimits | undefined,
     prepareLate: PrepareLate,
+    putBack: (appends: readonly PendingAppend[]) => void,
   ) {
+    this.#putBack = putBack;
     this.#prepareLate = prepareLate;
     this.#mirrorLimits = mirrorLimits;
     this.#log = log;
@@ -140,7 +166,15 @@ export class Appender {
     this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch);
   }
 
-  /** Stages and writes all pending appends. Returns undefined if it completed synchronously. */
+  /** Whether the leader epoch has changed since the append was queued. */
+  isFenced({ source }: PendingAppend): boolean {
+    return source.leaderEpoch < this.#leaderEpoch;
+  }
+
+  /**
+   * Stages and writes pending appends. If one turns out to need preparation, it goes back to the queue with those after
+   * it. Returns undefined if it completed synchronously.
+   */
   appendAll(appends: PendingAppend[]): Promise<void> | undefined {
     let from = 0;
     let staged: StagedAppend[] = [];
@@ -162,9 +196,9 @@ export class Appender {
         return this.#write(staged, stagedBytes)?.then(() => this.#rollFor(rest)) ?? this.#rollFor(rest);
       }
       if (result === 'wait') {
+        this.#putBack(appends.slice(from));
         // An executor without threads has already done the work, in this turn.
-        const waits = [this.#write(staged, stagedBytes), pending.preparation!.done, nextTurn(this.#clock)];
-        return Promise.all(waits).then(() => this.appendAll(appends.slice(from)));
+        return Promise.all([this.#write(staged, stagedBytes), nextTurn(this.#clock)]).then(() => {});
       }
       from++;
       if (result === undefined) continue;
@@ -187,7 +221,7 @@ export class Appender {
   #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | 'wait' | undefined {
     try {
       const { source } = pending;
-      this.#checkEpoch(source.leaderEpoch);
+      this.#checkEpoch(pending);
       this.#diskSpace?.take(pending.records.length, source.origin === 'coordinator');
       if (source.origin === 'mirror') return this.#stageMirror(pending, source, nowMs);
       return source.origin === 'replication'
@@ -200,9 +234,10 @@ export class Appender {
   }
 
   /** Rejects an append if the leader epoch changed while it was queued. */
-  #checkEpoch(leaderEpoch: number): void {
+  #checkEpoch(pending: PendingAppend): void {
+    if (!this.isFenced(pending)) return;
+    const { leaderEpoch } = pending.source;
     const current = this.#leaderEpoch;
-    if (leaderEpoch >= current) return;
     throw new KafkaError(
       'NOT_LEADER_OR_FOLLOWER',
       `leader epoch ${leaderEpoch} of ${this.#log.name} ended before this append was written; the current epoch is ${current}`,
@@ -219,6 +254,9 @@ export class Appender {
           ? 'samsa restore has finished'
           : `its mirror is promoted: samsa mirror promote ${mirror}`;
       throw new KafkaError('POLICY_VIOLATION', `${name} is read-only until ${until}`);
+    }
+    if (pending.isOvertaken) {
+      throw new KafkaError('REQUEST_TIMED_OUT', `the producer's transaction ended in ${name} while the batch waited`);
     }
     const sent = validateForLeader(pending.records, origin, config, name);
     const rules = { origin, config, nowMs, name };

@@ -75,8 +75,8 @@ export interface PreparationOptions {
 }
 
 export class Preparation {
-  /** Resolves when the preparation has finished, even if it failed. `undefined` if it finished synchronously. */
-  readonly done: Promise<void> | undefined;
+  /** Resolves when the preparation has finished, even if it failed. `undefined` from then on. */
+  done: Promise<void> | undefined;
   readonly #config: LogConfig;
   readonly #budget: TurnBudget;
   readonly #sent: Buffer;
@@ -135,9 +135,13 @@ export class Preparation {
       return;
     }
     const signal = getSignal();
-    this.done = runElsewhere(preparation, input, executor, signal, sender?.client).then(keep, (error) => {
-      if (!signal.aborted) this.#failure = failureOf(error, input.name);
-    });
+    this.done = runElsewhere(preparation, input, executor, signal, sender?.client)
+      .then(keep, (error) => {
+        if (!signal.aborted) this.#failure = failureOf(error, input.name);
+      })
+      .then(() => {
+        this.done = undefined;
+      });
   }
 
   /**
