@@ -18,6 +18,8 @@ export interface PrepareRules extends RecordRules {
   readonly roomBytes?: number | undefined;
 }
 
+/** How far a batch may expand if it has to be converted, which can take five times that much memory. */
+const MAX_CONVERTED_BYTES = 80 * 1024 ** 2;
 /** Scheduled records are copied about this many times on their way into the scheduler's log. */
 const SCHEDULED_COPIES = 8;
 /** The objects, promises and closures of a batch that waits for the scheduler, however small the batch is. */
@@ -131,6 +133,10 @@ function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
 }
 
 function convert(batch: BatchView, target: CompressionType, body: Buffer, { config, name }: PrepareRules): Buffer {
+  if (body.length > Math.max(MAX_CONVERTED_BYTES, batch.sizeInBytes)) {
+    const excess = `it decompresses to more than ${MAX_CONVERTED_BYTES} bytes`;
+    throw new KafkaError('MESSAGE_TOO_LARGE', `cannot convert a batch to the compression.type of ${name}: ${excess}`);
+  }
   const level = config.compressionLevels[target];
   const stored = compress(target, body, level === undefined ? {} : { level });
   const sizeInBytes = BATCH_HEADER_BYTES + stored.length;
