@@ -13,8 +13,8 @@ const MESSAGE_BYTES = 'max.message.bytes';
 const LIMITS = [...KAFKA_DEFAULTS.map(({ name }) => name), MESSAGE_BYTES];
 /** Room for the headers that a dead letter adds to a job. */
 const HEADROOM_BYTES = 64 * 1024;
-/** A broker reserves this limit plus 1 MiB for each write of dead letters, out of 8 MiB per user. */
-const MAX_INHERITED_MESSAGE_BYTES = 7 * 1024 ** 2;
+/** The default of `http.consume.max.record.bytes`. HTTP and the console could not read past a larger dead letter. */
+const MAX_INHERITED_MESSAGE_BYTES = 4 * 1024 ** 2;
 
 /**
  * Returns the configs for a new topic that receives jobs from `sources`: no compaction, and the sources' highest

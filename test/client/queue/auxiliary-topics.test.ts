@@ -139,7 +139,9 @@ test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'job
 
 test.each([
   { topicBytes: 1_000_000, expected: undefined },
-  { topicBytes: 6_000_000, expected: '6065536' },
+  { topicBytes: 3_000_000, expected: '3065536' },
+  // HTTP could not read a larger dead letter.
+  { topicBytes: 6_000_000, expected: '4194304' },
 ])(
   "inheriting max.message.bytes=$topicBytes never lowers the broker's limit, even if the new topic's is hidden",
   async ({ topicBytes, expected }) => {
@@ -147,7 +149,7 @@ test.each([
       configs: {
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'allow.everyone.if.no.acl.found': true,
-        'message.max.bytes': 5_000_000,
+        'message.max.bytes': 2_000_000,
       },
     });
     const allow = (operation: string, topic = 'dlq.jobs') =>
