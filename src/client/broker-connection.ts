@@ -44,6 +44,8 @@ export interface ClientPorts {
    * repaired.
    */
   readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
+  /** Called when a queue's worker releases a record because it exceeds a limit of `excerpt`. */
+  readonly onOversized?: ((groupId: string, partition: TopicPartition, error: KafkaError) => void) | undefined;
   /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */
   readonly excerpt?: Excerpt;
   /** Set if the client reads for a remote user, whose reads share the memory of a broker process. */

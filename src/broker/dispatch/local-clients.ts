@@ -37,7 +37,7 @@ export interface LocalClientOptions extends Pick<ClientPorts, 'unpackingTurn'> {
   readonly maxRecordBytes?: number;
 }
 
-export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption'> {
+export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 'onOversized'> {
   /** The request handler, which is the same one that serves network connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
@@ -85,6 +85,7 @@ export class LocalClients {
       unpackingTurn: options.unpackingTurn,
       scheduler,
       onCorruption: this.#options.onCorruption,
+      onOversized: this.#options.onOversized,
       throttles: this.throttles.of(user.principal.name).of(clientId),
       address,
       newestVersions: this.#newestVersions,

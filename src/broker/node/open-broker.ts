@@ -8,6 +8,7 @@ import type { ClientPorts } from '../../client/broker-connection.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
 import { watchAutoBalance } from '../balancing/watch.ts';
@@ -252,7 +253,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 }
 
 function openLocalClients(
-  { config, clock, random, network, scheduler, executor }: BrokerPorts,
+  { config, clock, random, network, scheduler, executor, loggers }: BrokerPorts,
   { advertisedListeners, brokerClient, logs }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
@@ -260,7 +261,14 @@ function openLocalClients(
   const onCorruption: ClientPorts['onCorruption'] = (brokerId, partition, offset) => {
     if (brokerId === config.nodeId) logs.get(partition)?.reportCorruption(offset);
   };
-  const ports = { clock, random, network, scheduler, tracing, excerpt: excerptsBy(executor), onCorruption };
+  const logger = loggers.named('samsa.broker');
+  const warnings = new RepeatedWarnings(clock);
+  const onOversized: ClientPorts['onOversized'] = (groupId, { topic, partition }, { message }) =>
+    warnings.warn('oversized job', (leftOut) =>
+      logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
+    );
+  const excerpt = excerptsBy(executor);
+  const ports = { clock, random, network, scheduler, tracing, excerpt, onCorruption, onOversized };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

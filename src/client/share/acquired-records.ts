@@ -10,8 +10,11 @@ import type { Unpacker } from '../../common/records/unpacker.ts';
 const EXCERPT_BYTES = 1024 * 1024;
 
 export interface AcquiredRecords {
-  /** The records by offset. Control markers and records removed by compaction are absent. */
-  readonly found: ReadonlyMap<number, Record | 'too large' | 'corrupt'>;
+  /**
+   * The records by offset, or the error for one that is too large. Control markers and records removed by compaction
+   * are absent.
+   */
+  readonly found: ReadonlyMap<number, Record | KafkaError | 'corrupt'>;
   /** How many of the requested offsets were looked up before the decompression budget ran out. */
   readonly count: number;
 }
@@ -24,7 +27,7 @@ export async function recordsAt(
   offsets: readonly number[],
   unpacker: Unpacker,
 ): Promise<AcquiredRecords> {
-  const found = new Map<number, Record | 'too large' | 'corrupt'>();
+  const found = new Map<number, Record | KafkaError | 'corrupt'>();
   let next = 0;
   // The header of a corrupt batch cannot be trusted, so all offsets up to the next valid batch are treated as corrupt.
   let isAfterCorrupt = false;
@@ -49,7 +52,7 @@ export async function recordsAt(
       const part = await unpacker.part(batch, limits);
       if (part instanceof KafkaError) {
         // Mark only this record as too large, so that the other records can still be delivered.
-        found.set(fromOffset, 'too large');
+        found.set(fromOffset, part);
         next++;
         continue;
       }

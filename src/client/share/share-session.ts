@@ -329,8 +329,8 @@ export class ShareSession {
   }
 
   /** Fire and forget: if the acknowledgement fails, the lock expires on the broker anyway. */
-  #dismiss(lock: Lock, type: Acknowledge): void {
-    this.#send(lock, type).catch(() => {});
+  #dismiss(lock: Lock, type: Acknowledge, error?: string): void {
+    this.#send(lock, type, error).catch(() => {});
   }
 
   /**
@@ -353,6 +353,11 @@ export class ShareSession {
     }
     return records.splice(0, count).flatMap(({ deliveryCount, lock }) => {
       const record = found.get(lock.offset);
+      if (record instanceof KafkaError) {
+        this.#options.cluster.ports.onOversized?.(this.#options.groupId, partition, record);
+        this.#dismiss(lock, 'release', record.message);
+        return [];
+      }
       if (record === undefined || typeof record === 'string') {
         this.#dismiss(lock, record === undefined ? 'gap' : 'release');
         return [];

@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
-import { NEVER_MS } from '../../support/timeouts.ts';
-import { startHttp } from './support.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
+import { HTTP_NEVER_MS, NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+import { callOn, LONG_WAITS, startHttp } from './support.ts';
 
 test('a record that is too large when decompressed is rejected with its offset, and adjacent records remain readable', async () => {
   const http = await startHttp({ 'http.consume.max.record.bytes': '100000' });
@@ -21,4 +23,22 @@ test('a record that is too large when decompressed is rejected with its offset, 
     body: { detail: expect.stringMatching(/offset 1 .*http\.consume\.max\.record\.bytes/) },
   });
   expect((await read(2)).body.messages).toMatchObject([{ value: 'after' }]);
+});
+
+test('a job that is too large for an HTTP worker is logged, and its dead letter has the reason', async () => {
+  const lines: string[] = [];
+  const configs = { ...LONG_WAITS, 'http.listeners': 'http://127.0.0.1:0', 'http.consume.max.record.bytes': 100_000 };
+  const broker = await startBroker({ topics: { jobs: 1 }, configs, logger: linesLogger(lines) });
+  onTestFinished(() => broker.close());
+  await callOn(broker.httpUrl, 'POST', '/queues/jobs/settings', { attempts: 2, deadLetterTopic: 'dlq.jobs' });
+  const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(200_000) }], {
+    compression: 'gzip',
+  });
+  const topicData = [{ name: 'jobs', partitionData: [{ index: 0, records }] }];
+  await broker.client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+  callOn(broker.httpUrl, 'POST', `/queues/jobs/receive?wait=${HTTP_NEVER_MS}`).catch(() => {});
+  await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
+  const reason = /offset 0 has \d+ bytes, more than http\.consume\.max\.record\.bytes/;
+  expect(lines.filter((line) => reason.test(line))).toHaveLength(1);
+  expect(await broker.queue('jobs').deadLetters()).toMatchObject([{ error: expect.stringMatching(reason) }]);
 });
