@@ -233,7 +233,7 @@ export class Cluster {
   /** Invalidates the cached leader. Call this when the broker no longer leads the partition. */
   forgetLeader(topic: string, partition: number): void {
     const leaders = this.#leaders.get(topic);
-    if (leaders !== undefined) leaders[partition] = -1;
+    if (leaders?.[partition] !== undefined) leaders[partition] = -1;
   }
 
   /** Empties the cache of leaders, and stops sharing it with related clients. No lookup may be in progress. */

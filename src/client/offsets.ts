@@ -1,6 +1,6 @@
 /** Looks up offsets by timestamp, and the start and end offsets of partitions. */
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../protocol/constants.ts';
-import { KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
@@ -22,17 +22,19 @@ export type Isolation = 'read_uncommitted' | 'read_committed';
 /**
  * The offset of each partition's first record at or after `timestamp` (milliseconds), or −1 if there is none. Also
  * accepts `EARLIEST` and `LATEST`. Results are keyed by `topic-partition`.
+ * @param ignored partitions that fail with this error are omitted
  */
 export async function listOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   timestamp: number,
   isolation?: Isolation,
+  ignored?: ErrorName,
 ): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   await cluster.retrying(async () => {
     const left = partitions.filter((each) => !found.has(partitionName(each)));
-    const response = await listOffsetsOnce(cluster, left, timestamp, isolation);
+    const response = await listOffsetsOnce(cluster, left, timestamp, isolation, ignored);
     for (const [name, offset] of response.found) found.set(name, offset);
     if (response.failure !== undefined) throw response.failure;
   });
@@ -48,6 +50,7 @@ export async function listOffsetsOnce(
   partitions: readonly TopicPartition[],
   timestamp: number,
   isolation: Isolation = 'read_uncommitted',
+  ignored?: ErrorName,
 ): Promise<{
   readonly found: ReadonlyMap<string, number>;
   /** The timestamps of the records at those offsets, or −1 if the lookup was not by time. */
@@ -58,6 +61,7 @@ export async function listOffsetsOnce(
   const found = new Map<string, number>();
   const timestamps = new Map<string, number>();
   const failures: unknown[] = [...leaderless.values()];
+  const errors = new Set<ErrorName>();
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const body = {
       replicaId: CONSUMER_REPLICA_ID,
@@ -71,19 +75,21 @@ export async function listOffsetsOnce(
     for (const { name: topic, partitions: responses } of topics) {
       for (const { partitionIndex: partition, errorCode, offset, timestamp: timestampMs } of responses) {
         const name = partitionName({ topic, partition });
-        const error = errorOf({ errorCode }, `ListOffsets for ${name}`);
-        if (error === null) {
+        if (errorCode === ErrorCode.NONE) {
           found.set(name, offset);
           timestamps.set(name, Number(timestampMs));
         } else {
           cluster.forgetLeader(topic, partition);
-          failures.push(error);
+          // One error of each kind is enough, and each needs a stack trace.
+          if (errors.size < errors.add(errorName(errorCode)).size)
+            failures.push(errorOf({ errorCode }, `ListOffsets for ${name}`));
         }
       }
     }
   };
   await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
-  return { found, timestamps, failure: worstOf(failures) };
+  const failure = worstOf(failures.filter((each) => !(each instanceof KafkaError && each.error === ignored)));
+  return { found, timestamps, failure };
 }
 
 /** Selects the error to report: the first non-retriable one, or the first one if all are retriable. */

@@ -1,5 +1,5 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
-import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode } from '../../protocol/errors.ts';
 import { CANCEL_HEADER, SCHEDULED_COUNT_TIMESTAMP } from '../../protocol/scheduling.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
@@ -41,17 +41,10 @@ export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promi
   return countsAt(cluster, [partition]).then((counts) => counts.length > 0);
 }
 
-/**
- * Counts the scheduled messages in each of the given partitions, which must all have the same leader. Returns an empty
- * array if that leader is an Apache Kafka broker.
- */
+/** Counts the scheduled messages in each partition, except those whose leader is an Apache Kafka broker. */
 async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<number[]> {
-  try {
-    return [...(await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP)).values()];
-  } catch (failure) {
-    if (failure instanceof KafkaError && failure.error === 'UNSUPPORTED_VERSION') return [];
-    throw failure;
-  }
+  const counts = await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP, undefined, 'UNSUPPORTED_VERSION');
+  return [...counts.values()];
 }
 
 /**
@@ -63,15 +56,7 @@ export async function scheduledCount(cluster: Cluster, topics: readonly string[]
   const partitions = metadata.topics
     .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
     .flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, leaderId }) => ({ topic: name ?? '', partition: partitionIndex, leaderId })),
+      partitions.map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
     );
-  const counts = await Promise.all(
-    [...new Set(partitions.map(({ leaderId }) => leaderId))].map((leader) =>
-      countsAt(
-        cluster,
-        partitions.filter(({ leaderId }) => leaderId === leader),
-      ),
-    ),
-  );
-  return counts.flat().reduce((sum, count) => sum + Math.max(count, 0), 0);
+  return (await countsAt(cluster, partitions)).reduce((sum, count) => sum + Math.max(count, 0), 0);
 }

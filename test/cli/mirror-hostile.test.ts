@@ -36,3 +36,12 @@ test.each(names)('a mirror reports or copies a source with %s', async (name) => 
   // No topic may become readable without its ACLs.
   if (problem.source.includes('ACLs')) expect(await endOffset()).toBe(-1);
 });
+
+test('mirror start applies the same limits when it checks the source', async () => {
+  const source = await startSource(SOURCES['too many leaders']!());
+  onTestFinished(source.close);
+  const broker = await startBroker();
+  onTestFinished(() => broker.close());
+  const { stdout } = await cli(broker.port, ['mirror', 'start', 'm', '--from', source.address, '--dry-run', '--json']);
+  expect(stdout).toMatch(/more than 250 partition leaders/);
+});

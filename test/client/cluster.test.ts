@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../compat-tests/support/ports.mjs';
-import { KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../protocol/schema/00-produce.ts';
 import { metadataRequest, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
@@ -9,6 +9,7 @@ import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster, type OpenBroker } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/partition-reader.ts';
 import { Producer } from '../../src/client/producer.ts';
+import { scheduledCount } from '../../src/client/scheduling.ts';
 import { ConnectionError } from '../../src/common/net/client-socket.ts';
 import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
@@ -57,6 +58,27 @@ describe('cluster client', () => {
     const cluster = clusterAt(1, {}, async () => ({ isClosed: false, versionOf: () => 9, close() {}, send }) as never);
     for (const topic of ['asked', 'asked', 'added']) await cluster.leadersOf([{ topic, partition: 0 }]);
     expect(requests).toBe(2);
+  });
+
+  test('counting delayed messages asks each leader once per attempt, even if all partitions move', async () => {
+    const ids = Array.from({ length: 20 }, (_, id) => id);
+    const brokers = ids.map((nodeId) => ({ nodeId, host: 'broker', port: nodeId }));
+    let lookups = 0;
+    const send = async ([request]: readonly object[], body: { topics: { partitions: object[] }[] }) => {
+      if (request === metadataRequest) {
+        const partitions = Array.from({ length: 400 }, (_, index) => ({
+          partitionIndex: index,
+          leaderId: lookups === 0 ? index % 20 : Math.floor(index / 20),
+        }));
+        return { errorCode: 0, clusterId: null, brokers, topics: [{ name: 't', errorCode: 0, partitions }] };
+      }
+      const errorCode = ++lookups <= 20 ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE;
+      const partitions = body.topics[0]!.partitions.map((each) => ({ ...each, errorCode, offset: 2 }));
+      return { topics: [{ name: 't', partitions }] };
+    };
+    const cluster = clusterAt(1, {}, async () => ({ isClosed: false, versionOf: () => 9, close() {}, send }) as never);
+    expect(await scheduledCount(cluster, ['t'])).toBe(800);
+    expect(lookups).toBe(40);
   });
 
   test('records sent during a broker restart are written exactly once and in order', async () => {

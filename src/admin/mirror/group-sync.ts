@@ -76,7 +76,7 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   }
   // Configs come first, so that a queue never exists without its isolation level.
   const configs = await syncConfigs(sync, groups, shared);
-  notes.push(...incompleteQueues(offsets, configs, sync.isLeftOut));
+  for (const sentence of incompleteQueues(offsets, configs, sync.isLeftOut)) notes.push(sentence);
   await deleteVanished(sync, offsets, localOffsets);
 
   const local = new Map<string, GroupOffset>();

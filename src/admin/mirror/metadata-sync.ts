@@ -36,7 +36,7 @@ import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
  */
 export const DOUBT_MS = 30_000;
 /** The source decides how many partitions it has, and each costs the brokers memory and files. */
-const MAX_PARTITIONS = 20_000;
+export const MAX_PARTITIONS = 20_000;
 const MAX_START_OFFSETS = 2000;
 /** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
 const REFUSAL_MS = 60_000;

@@ -5,6 +5,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { sumOf } from '../../client/log-dirs.ts';
 import { fromBrokers, readReport } from '../../client/reports.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
@@ -95,10 +96,13 @@ function statusOf(
   const isComplete =
     isRunning &&
     sumOf(reports.map(({ partitions }) => partitions)) === sumOf(active.map(({ partitions }) => partitions));
-  const reported = reports.flatMap((report) => report.topics);
+  const reported = groupBy(
+    reports.flatMap((report) => report.topics),
+    ({ topic }) => topic,
+  );
   const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping, gaps }): MirrorTopicStatus => {
     const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
-    const shares = reported.filter((each) => each.topic === topic);
+    const shares = reported.get(topic) ?? [];
     const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
     const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
     const lag = isKnown ? sumOf(shares.map((each) => each.lag)) : null;

@@ -152,7 +152,7 @@ export class MirrorFetcher {
     while (unassigned().length > 0) {
       await this.#pause(exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, this.#retries++));
       const topics = byTopicName(unassigned());
-      this.#guard.startRound();
+      this.#guard.startRound(this.#fetching);
       this.#lookups.forgetLeaders();
       try {
         const metadata = await this.#lookups.metadata(topics.map(([topic]) => topic));

@@ -5,8 +5,11 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponseInSteps } from '../../../protocol/frames.ts';
 import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
+import { MAX_PARTITIONS } from '../../admin/mirror/metadata-sync.ts';
 import type { ResponseGuard } from '../../client/broker-connection.ts';
+import type { TopicMetadata } from '../../client/cluster.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { MirrorPorts } from './ports.ts';
 
@@ -22,8 +25,15 @@ const MAX_ROUND_ENTRIES = 1_000_000;
 const MAX_ROUND_GROUPS = 100_000;
 /** A response is processed in one step. */
 const MAX_RESPONSE_ENTRIES = 150_000;
-/** By field name. Each broker gets a connection, and the others are kept per connection or topic. */
-const MAX_LENGTHS: Readonly<Record<string, number>> = { brokers: 250, apiKeys: 300, configs: 1000, states: 10_000 };
+/** Each broker and each leader gets a connection and concurrent requests. */
+const MAX_BROKERS = 250;
+/** By field name. These are kept per connection or topic. */
+const MAX_LENGTHS: Readonly<Record<string, number>> = {
+  brokers: MAX_BROKERS,
+  apiKeys: 300,
+  configs: 1000,
+  states: 10_000,
+};
 /** By field name. Names are repeated in the keys of partitions, offsets and ACLs, but values are not. */
 const MAX_CHARS: Readonly<Record<string, number>> = {
   name: 255,
@@ -47,14 +57,19 @@ export class SourceGuard implements ResponseGuard {
   #roundBytes = 0;
   #roundEntries = 0;
   #roundGroups = 0;
+  #roundLeaders = new Set<number>();
   #failure: KafkaError | undefined;
 
   constructor(ports: Pick<MirrorPorts, 'clock' | 'scheduler'>) {
     this.#ports = ports;
   }
 
-  /** Call it when nothing from earlier responses is kept. Once a round exceeds a limit, all its requests fail. */
-  startRound(): void {
+  /**
+   * Call it when nothing from earlier responses is kept, except the IDs in `leaders`. Once a round exceeds a limit, all
+   * its requests fail.
+   */
+  startRound(leaders: Iterable<number> = []): void {
+    this.#roundLeaders = new Set(leaders);
     [this.#roundBytes, this.#roundEntries, this.#roundGroups, this.#failure] = [0, 0, 0, undefined];
   }
 
@@ -102,6 +117,8 @@ export class SourceGuard implements ResponseGuard {
         if (isUnique && seen.size === seen.add(path).size) this.#refuse(`${path} twice in a ${response.name}`);
         if (entries % 256 === 0 && slices.isOver) await slices.pause();
       }
+      if (response.name === metadataResponse.name)
+        this.#checkTopics(Object(body).topics, Object(request).topics !== null);
       if (isMetadata) this.#roundEntries += entries;
       if (this.#roundEntries > MAX_ROUND_ENTRIES)
         this.#refuse(`more than ${MAX_ROUND_ENTRIES} entries in one sync; mirror fewer topics`);
@@ -129,6 +146,22 @@ export class SourceGuard implements ResponseGuard {
       }
     }
     yield [inField, path];
+  }
+
+  /** The client caches leaders across responses, in arrays by partition index. */
+  #checkTopics(topics: readonly TopicMetadata[], areRequested: boolean): void {
+    let count = 0;
+    for (const { partitions } of topics) {
+      count += partitions.length;
+      if (areRequested && count > MAX_PARTITIONS)
+        this.#refuse(`more than ${MAX_PARTITIONS} partitions of the requested topics`);
+      for (const { partitionIndex, leaderId } of partitions) {
+        if (partitionIndex < 0 || partitionIndex >= partitions.length)
+          this.#refuse(`partition ${partitionIndex} of a topic with ${partitions.length} partitions`);
+        if (leaderId >= 0 && this.#roundLeaders.add(leaderId).size > MAX_BROKERS)
+          this.#refuse(`more than ${MAX_BROKERS} partition leaders`);
+      }
+    }
   }
 
   #refuse(what: string): never {

@@ -19,6 +19,8 @@ export interface SourceContent {
   readonly topics: Readonly<Record<string, readonly Buffer[]>>;
   /** How many partitions each topic claims to have. Default: 1. */
   readonly partitions?: number;
+  /** Replaces the partitions of a topic in the response to a Metadata request that names it. */
+  readonly named?: (topic: string) => object[] | undefined;
   /** The names in a listing of all topics. Default: those of `topics`. */
   readonly listed?: readonly string[];
   /** How many brokers the source lists. The first `MAX_PORTS` have a port of their own. Default: 1. */
@@ -205,6 +207,21 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
     brokers: 10_000,
     problem: /10000 brokers/,
   }),
+  'too many leaders': () => ({
+    topics: { data: [], __scheduled_messages: [] },
+    named: () => times(5000, (index) => ({ partitionIndex: index, leaderId: index })),
+    problem: /more than 250 partition leaders/,
+  }),
+  'partitions that the listing of all topics lacks': () => ({
+    topics: { data: [], __scheduled_messages: [] },
+    named: () => times(20_001, (partitionIndex) => ({ partitionIndex })),
+    problem: /more than 20000 partitions of the requested topics/,
+  }),
+  'gaps between partition indexes': () => ({
+    topics: { data: [] },
+    named: () => times(5, (index) => ({ partitionIndex: 1000 * index })),
+    problem: /partition 1000 of a topic with 5 partitions/,
+  }),
   'too many groups': () => ({
     topics: { data: [] },
     responses: { ListGroupsRequest: () => ({ groups: times(100_001, (i) => ({ groupId: `${i}` })) }) },
@@ -237,6 +254,7 @@ export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly p
 export async function startSource({
   topics,
   partitions: partitionCount = 1,
+  named,
   listed = Object.keys(topics),
   brokers = 1,
   unfinished,
@@ -275,7 +293,12 @@ export async function startSource({
       brokers: times(brokers, (nodeId) => ({ nodeId, host: '127.0.0.1', port: ports[nodeId % ports.length] })),
       topics: (request.topics?.map(({ name }) => name) ?? listed).map((name) =>
         logs.has(name)
-          ? { name, partitions: times(partitionCount, (partitionIndex) => ({ partitionIndex, leaderId: 0 })) }
+          ? {
+              name,
+              partitions:
+                (request.topics && named?.(name)) ??
+                times(partitionCount, (partitionIndex) => ({ partitionIndex, leaderId: 0 })),
+            }
           : { name, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
       ),
     }),

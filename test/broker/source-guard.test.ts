@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { codec } from '../../protocol/codec.ts';
+import { encodeResponseHeader } from '../../protocol/headers.ts';
+import { metadataResponse } from '../../protocol/schema/03-metadata.ts';
+import { Writer } from '../../protocol/wire/writer.ts';
+import { SourceGuard } from '../../src/broker/mirroring/source-guard.ts';
+import { Scheduler } from '../../src/common/async/scheduler.ts';
+import { TimerDrivenClock } from '../support/clocks.ts';
+
+const VERSION = 9;
+
+test('the leaders of all responses in a round count together with those that are still in use', async () => {
+  const clock = new TimerDrivenClock();
+  const guard = new SourceGuard({ clock, scheduler: new Scheduler(clock) });
+  const claim = (firstId: number, length: number) => {
+    const partitions = Array.from({ length }, (_, index) => ({ partitionIndex: index, leaderId: firstId + index }));
+    const writer = new Writer();
+    encodeResponseHeader(metadataResponse, VERSION, 0, writer);
+    codec(metadataResponse, VERSION).encode({ topics: [{ name: 't', partitions }] }, writer);
+    return guard.decode(metadataResponse, VERSION, writer.toBuffer(), { topics: [{ name: 't' }] });
+  };
+  await claim(-1, 200);
+  await claim(50, 200);
+  await expect(claim(250, 1)).rejects.toThrow('more than 250 partition leaders');
+  guard.startRound([1000]);
+  await claim(250, 249);
+  await expect(claim(0, 1)).rejects.toThrow('more than 250 partition leaders');
+});
