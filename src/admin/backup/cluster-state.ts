@@ -6,7 +6,7 @@ import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { someOf } from '../../common/collections/wording.ts';
-import { aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
+import { aclFinder, aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
@@ -139,12 +139,16 @@ export function aclsToRestore(
   });
   const [before, now, after] = [topicRules(archived), topicRules(existing), topicRules([...existing, ...acls])];
   for (const [from, to] of names) {
-    const inEffect = new Set(after.flatMap((acl) => narrow(acl, new Set([to]))).map(aclKey));
-    const rules = (surviving.has(from) ? now : before).filter(
+    const inEffect = new Set(
+      after(to)
+        .flatMap((acl) => narrow(acl, new Set([to])))
+        .map(aclKey),
+    );
+    const rules = (surviving.has(from) ? now : before)(from).filter(
       (acl) => (isPattern(acl) || from !== to) && (acl.permissionType === AclPermission.DENY || inEffect.size === 0),
     );
     const copies = rules.flatMap((acl) => narrow(acl, new Set([from]))).map((acl) => ({ ...acl, resourceName: to }));
-    acls.push(...copies.filter((acl) => !inEffect.has(aclKey(acl))));
+    for (const acl of copies) if (!inEffect.has(aclKey(acl))) acls.push(acl);
   }
   return acls;
 }
@@ -154,13 +158,19 @@ export function aclsToRestore(
  * can add ACLs to it (ADR 0127). Wildcard and prefixed ACLs become literal ones, and all others are dropped.
  */
 export function confinedAcls(acls: readonly Acl[], topics: ReadonlySet<string>, groups: ReadonlySet<string>): Acl[] {
-  const confined = acls.flatMap((acl) => {
-    if (acl.resourceType === ResourceType.TOPIC) return narrow(acl, topics);
-    return acl.resourceType === ResourceType.GROUP ? narrow(acl, groups) : [];
-  });
+  const matched = new Map(acls.map((acl) => [acl, new Set<string>()]));
+  for (const [type, names] of [
+    [ResourceType.TOPIC, topics],
+    [ResourceType.GROUP, groups],
+  ] as const) {
+    const rulesOf = aclFinder(acls.filter(({ resourceType }) => resourceType === type));
+    for (const name of names) for (const acl of rulesOf(name)) matched.get(acl)!.add(name);
+  }
+  const confined = [...matched].flatMap(([acl, names]) => narrow(acl, names));
   return [...new Map(confined.map((acl) => [aclKey(acl), acl])).values()];
 }
 
-function topicRules(acls: readonly Acl[]): Acl[] {
-  return acls.filter((acl) => acl.resourceType === ResourceType.TOPIC);
+/** Returns a function that finds the ACLs of a topic. */
+export function topicRules(acls: readonly Acl[]): (topic: string) => Acl[] {
+  return aclFinder(acls.filter((acl) => acl.resourceType === ResourceType.TOPIC));
 }

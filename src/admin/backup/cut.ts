@@ -60,17 +60,19 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
         'Restore unrelated topics separately with --topics, or add --partial-transactions',
     );
   }
-  const estimated = await completeTransactions([...scans.values()], options);
+  const byProducer = new Map<number, ProducerScan[]>();
+  for (const { producers } of scans.values())
+    for (const [id, each] of producers) getOrInsert(byProducer, id, () => []).push(each);
+  const estimated = await completeTransactions(byProducer, options);
   if (estimated.length > 0) {
     warnings.push(
       `the last restored transaction of producer ID ${estimated.join(', ')} may be incomplete: its end was estimated from ` +
         'timestamps, because the source does not have that part of __transaction_state',
     );
   }
-  const all = [...scans.values()];
-  for (const { source, producers } of all.filter((each) => each.source.requestedEnd !== undefined)) {
-    const isShared = (id: number) => all.some((other) => other.source !== source && other.producers.has(id));
-    if (![...producers.keys()].some(isShared)) continue;
+  for (const { source, producers } of scans.values()) {
+    if (source.requestedEnd === undefined || ![...producers.keys()].some((id) => byProducer.get(id)!.length > 1))
+      continue;
     warnings.push(
       `${partitionName(source)} is cut at an offset, so transactions that span partitions may be incomplete`,
     );
@@ -107,9 +109,10 @@ function earlier(a: Limit, b: Limit): Limit {
  * Makes sure that each producer's last restored transaction is included in all of its partitions. Returns the producers
  * for which the end of that transaction had to be estimated.
  */
-async function completeTransactions(scans: readonly PartitionScan[], options: CutOptions): Promise<number[]> {
-  const producers = new Map<number, ProducerScan[]>();
-  for (const scan of scans) for (const [id, each] of scan.producers) getOrInsert(producers, id, () => []).push(each);
+async function completeTransactions(
+  producers: ReadonlyMap<number, readonly ProducerScan[]>,
+  options: CutOptions,
+): Promise<number[]> {
   const lastMarkers = new Map<number, Marker>();
   for (const [id, partitions] of producers) {
     const markers = partitions.flatMap(({ before }) => before ?? []);

@@ -43,8 +43,8 @@ export async function findDelayedMessages(
   const found: { readonly log: SchedulerLog; readonly copies: Copies; readonly offsets: Float64Array }[] = [];
   const counted = new Map<number, Float64Array>();
   let count = 0;
-  for (const partition of [...earlierLog, ...schedulerLog]) {
-    const copies = earlierLog.includes(partition) ? endingEarly : all;
+  for (const [at, partition] of [...earlierLog, ...schedulerLog].entries()) {
+    const copies = at < earlierLog.length ? endingEarly : all;
     const log: SchedulerLog = {
       async *read() {
         let offset = partition.earlierOffset;

@@ -246,16 +246,17 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is
     // interrupted or a backup runs concurrently.
     await archive.beginPruning([...unneeded.keys()]);
-    const remaining = (await archive.contents()).ids.filter((id) => !deleted.includes(id));
-    for (const id of remaining.filter((each) => !kept.includes(each))) {
+    const [deletedIds, keptIds] = [new Set(deleted), new Set(kept)];
+    const remaining = (await archive.contents()).ids.filter((id) => !deletedIds.has(id));
+    for (const id of remaining.filter((each) => !keptIds.has(each))) {
       for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);
     }
     // Do not add backups that appeared while pruning was running to the index, because they may still be rolled back.
-    await archive.writeIndex({ clusterId, backups: remaining.filter((id) => kept.includes(id)) });
+    await archive.writeIndex({ clusterId, backups: remaining.filter((id) => keptIds.has(id)) });
     for (const id of deleted) await archive.deleteBackup(id);
     // Check the index again, because a concurrent backup may have written the IDs of the deleted backups back into it.
     const indexed = (await archive.contents()).ids;
-    const existing = indexed.filter((id) => !deleted.includes(id));
+    const existing = indexed.filter((id) => !deletedIds.has(id));
     if (existing.length < indexed.length) await archive.writeIndex({ clusterId, backups: existing });
     await transferEach(
       [...unneeded],

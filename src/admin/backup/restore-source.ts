@@ -264,13 +264,13 @@ async function preferRecreated(
     }
     return false;
   };
-  const preferred: SourceTopic[] = [];
+  const preferred = new Set<SourceTopic>();
   for (const topic of topics.filter((each) => defaults.get(each.name) !== each)) {
     if (topic.role === 'data' && !matches(topic.name) && !patterns.includes(topic.topicId)) continue;
     // A damaged topic is preferred too, so that restoring it fails instead of returning its predecessor's records.
-    if ((await hadRecords(topic).catch(damage)) !== false) preferred.push(topic);
+    if ((await hadRecords(topic).catch(damage)) !== false) preferred.add(topic);
   }
-  return [...topics.filter((topic) => !preferred.includes(topic)), ...preferred];
+  return [...topics.filter((topic) => !preferred.has(topic)), ...preferred];
 }
 
 /** @param isBetween whether the point in time is between the two backups, rather than after both */

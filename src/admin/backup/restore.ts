@@ -13,6 +13,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import {
   GROUP_METADATA_TOPIC,
@@ -24,7 +25,7 @@ import {
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
-import { aclKey, addAcls, narrow, readAcls } from '../copy/acls.ts';
+import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
 import {
   type GroupConfigs,
   incompleteQueues,
@@ -60,7 +61,15 @@ import {
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import type { Quota } from '../quotas.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
-import { aclsToRestore, addGroupConfigs, addQuotas, confinedAcls, missingUsers, type Warn } from './cluster-state.ts';
+import {
+  aclsToRestore,
+  addGroupConfigs,
+  addQuotas,
+  confinedAcls,
+  missingUsers,
+  topicRules,
+  type Warn,
+} from './cluster-state.ts';
 import { isCompacted } from './copy-log.ts';
 import { type Cut, findCut } from './cut.ts';
 import { findDelayedMessages } from './delayed-messages.ts';
@@ -231,8 +240,9 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
  */
 function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOffset[], targets: readonly Target[]) {
   const kept = new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
+  const byGroup = groupBy(offsets, ({ group }) => group);
   for (const { group, reason, isRefused } of skipped) {
-    const topic = offsets.find((each) => each.group === group && kept.has(each.topic))?.topic;
+    const topic = byGroup.get(group)?.find((each) => kept.has(each.topic))?.topic;
     if (topic === undefined) continue;
     throw new BackupError(
       `the offsets of group ${group} in ${topic} cannot be restored, because ${reason}, so it would repeat or skip records. ` +
@@ -507,7 +517,8 @@ async function planRestore(
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
   const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account);
   const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
-  const isLeftOut = (topic: string) => !present.has(topic) && source.topics.some(({ name }) => name === topic);
+  const archived = new Set(source.topics.map(({ name }) => name));
+  const isLeftOut = (topic: string) => !present.has(topic) && archived.has(topic);
   incompleteQueues(offsets, state.groupConfigs, isLeftOut).forEach(omit);
 
   const existingAcls = await readAcls(cluster);
@@ -532,11 +543,11 @@ async function planRestore(
   }
   // A queue's topics are protected without ACLs of their own, but only under their name and with their group.
   const ofQueues = new Set(state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
-  const rules = [...(existingAcls ?? []), ...acls].filter(({ resourceType }) => resourceType === ResourceType.TOPIC);
+  const rulesOf = topicRules([...(existingAcls ?? []), ...acls]);
   for (const [from, to] of existingAcls === null ? [] : names) {
     const isOfQueue = ofQueues.has(from) || from.startsWith(RETRY_TOPIC_PREFIX);
     if (!isOfQueue || to.startsWith(RETRY_TOPIC_PREFIX) || (isWhole && from === to)) continue;
-    if (rules.some((acl) => narrow(acl, new Set([to])).length > 0)) continue;
+    if (rulesOf(to).length > 0) continue;
     warn(
       `no ACL covers ${to}, which has a queue's failed jobs. With allow.everyone.if.no.acl.found, add one before anyone reads it`,
     );

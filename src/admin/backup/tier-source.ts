@@ -8,6 +8,7 @@ import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { integerKey } from '../../common/collections/safe-keys.ts';
 import { describeSegment, folderOf, type StoredSegment } from '../../common/storage/manifest.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
 import { BackupError, DamagedObject, damage, readObject } from './archive.ts';
@@ -61,7 +62,7 @@ export async function tierSource(
     // differ.
     const counts = [...byTopic.values()].filter(([first]) => first!.topic === name).map(uploadedPartitions);
     if (counts.length === 0) throw new BackupError(`--partitions names ${name}, which is not in ${store.name}`);
-    const least = Math.min(...counts);
+    const least = counts.reduce((a, b) => Math.min(a, b));
     if (count < least) throw new BackupError(`${name} has at least ${least} partitions in ${store.name}, not ${count}`);
   }
   await inParallel([...found.values()], PARALLEL_READS, async (each) => {
@@ -72,8 +73,9 @@ export async function tierSource(
   return {
     backupId: null,
     topics: [...byTopic.values()]
-      .sort((a, b) => uploadedMs(a) - uploadedMs(b))
-      .map((each) => topicOf(store, each, partitionCounts)),
+      .map((segments) => ({ segments, timeMs: uploadedMs(segments) }))
+      .sort((a, b) => a.timeMs - b.timeMs)
+      .map(({ segments }) => topicOf(store, segments, partitionCounts)),
     warnings: [
       'a tiered storage bucket has only uploaded segments: the newest records, group offsets, ACLs and schemas are not in it',
       'topic configs are unknown, so retention is off; without --partitions, a topic is restored only up to its highest-numbered partition that has a segment',
@@ -122,10 +124,11 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
     }
     const startOffset = spans[0]?.copy.startOffset ?? 0;
     const endOffset = spans.at(-1)?.nextOffset ?? 0;
+    const byStart = groupBy(own, (each) => integerKey(each.startOffset));
     for (const [at, { copy }] of spans.entries()) {
       const from = spans[at - 1]?.nextOffset ?? startOffset;
       if (copy.startOffset <= from) continue;
-      const known = own.find((each) => each.startOffset === from);
+      const known = byStart.get(integerKey(from))?.[0];
       if (known?.description instanceof DamagedObject) continue;
       const stem = known?.stem ?? `${folderOf({ topic, topicId, partition })}${String(from).padStart(20, '0')}-*`;
       const key = `${stem}.${known === undefined ? 'log' : 'rsm-manifest'}`;

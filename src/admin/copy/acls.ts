@@ -2,6 +2,7 @@
 import { type Acl, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { createAcls, describeAcls } from '../acls.ts';
 import { mapInSlices } from './limits.ts';
@@ -63,9 +64,35 @@ export function isPattern({ patternType, resourceName }: Acl): boolean {
 /** Returns one literal ACL for each of the names that `acl` matches. */
 export function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
   if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
-  const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';
+  const prefix = prefixOf(acl);
   // Skip a group whose name is `*`, because a literal ACL for that name would act as a wildcard.
   return [...names]
     .filter((name) => name !== WILDCARD && name.startsWith(prefix))
     .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));
+}
+
+/**
+ * Returns a function that finds the ACLs that match a name, in their original order. It does not compare the name with
+ * each ACL, because an archive chooses the numbers of both.
+ */
+export function aclFinder(acls: readonly Acl[]): (name: string) => Acl[] {
+  const [literal, prefixed] = [new Map<string, number[]>(), new Map<string, number[]>()];
+  const prefixLengths = new Set<number>();
+  for (const [at, acl] of acls.entries()) {
+    const name = isPattern(acl) ? prefixOf(acl) : acl.resourceName;
+    getOrInsert(isPattern(acl) ? prefixed : literal, textKey(name), () => []).push(at);
+    if (isPattern(acl)) prefixLengths.add(name.length);
+  }
+  return (name) => {
+    const lengths = name === WILDCARD ? [] : [...prefixLengths].filter((length) => length <= name.length);
+    return lengths
+      .flatMap((length) => prefixed.get(textKey(name.slice(0, length))) ?? [])
+      .concat(literal.get(textKey(name)) ?? [])
+      .sort((a, b) => a - b)
+      .map((at) => acls[at]!);
+  };
+}
+
+function prefixOf({ patternType, resourceName }: Acl): string {
+  return patternType === PatternType.PREFIXED ? resourceName : '';
 }
