@@ -257,6 +257,35 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
 ];
 
 /**
+ * Finds a collection that is accessed by a producer ID, offset, timestamp, epoch or schema ID, and captures its name. A
+ * client, a mirror's source or an archive can choose such numbers so that they collide (ADR 0075).
+ */
+const CHOSEN_KEY = new RegExp(
+  String.raw`(?:(?<![\w#])([\w#]*)[?!]?\.(?:get|has|set|add|delete)\(|getOrInsert\((?:\w+\.)*([\w#]+), )(?!integerKey\()(?:\w+\()?` +
+    String.raw`[\w.#!?[\]]*(?:producerId|offset|timestamp|timestampMs|epoch|schemaId)\)?[,)]`,
+  'gi',
+);
+/** The collections that need no `integerKey`, by folder or file. `''` stands for the result of a call. */
+const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
+  // Declared in another file as an `OrderedMap` or `IntegerSet`, or not a map at all.
+  'broker/log': ['segments', 'snapshots'],
+  'broker/coordinator/runtime/append-pipeline.ts': ['#deferred'],
+  'broker/diagnostics/detectors/schema-ids.ts': ['ids'],
+  'protocol/mirror.ts': ['known'],
+  // The keys are constants, have 16 bits, or are this cluster's own leader epochs.
+  'broker/handlers/02-list-offsets.ts': ['FIRST_VERSION'],
+  'broker/log/appends/verification.ts': ['byEpoch', ''],
+  'broker/tier/partitions/lineage.ts': ['#epochEnds'],
+  // At most 2,000 transactional producers, or 500 dead letters.
+  'broker/diagnostics/collectors/writes.ts': ['#writers'],
+  'broker/share/dead-letters.ts': ['byOffset'],
+  'client/share/dead-letters.ts': ['retries'],
+  // Only in-flight records, whose number the broker limits.
+  'client/share/acquired-records.ts': ['found'],
+  'client/share/share-session.ts': ['found', 'locks', ''],
+};
+
+/**
  * Finds two forms of quadratic backtracking: a regular expression that starts with an unanchored repetition and can fail
  * after it, and two repetitions of one character class with only an optional character between them.
  */
@@ -345,6 +374,19 @@ describe('layering', () => {
     for (const planted of [/\s*,\s*/, /^\d+\.?\d*$/]) expect(`text.split(${planted})`).toMatch(BACKTRACKING);
     const checked = [...graph.keys()].filter((path) => !isIn(path, mayBacktrack));
     expect(checked.filter((path) => BACKTRACKING.test(readFileSync(join(root, path), 'utf8')))).toEqual([]);
+  });
+
+  test('maps and sets use safe keys for the integers that a client, a source or an archive chooses', () => {
+    const planted = `
+      const safe = new IntegerSet();
+      safe.add(batch.producerId) && keyed.get(integerKey(batch.producerId)) && leaders.get(partition);
+      aborted.add(ahead[0]!.producerId) && sequences?.get(mirroredProducerId(producerId));
+      getOrInsert(this.#times, maxTimestamp, () => new Set()).add(offset);
+    `;
+    expect(plainKeyUses('src/new.ts', planted)).toEqual(
+      ['aborted', 'sequences', '#times', ''].map((name) => `src/new.ts needs integerKey for '${name}'`),
+    );
+    expect([...graph.keys()].flatMap((path) => plainKeyUses(path, readFileSync(join(root, path), 'utf8')))).toEqual([]);
   });
 
   test('no object literal is spread into another, since that hides misspelled options from TypeScript', () => {
@@ -553,6 +595,15 @@ function restrictedExportUses(path: string, source: string): string[] {
   if (!isIn(path, fetchers)) used.push(...(source.match(/(?<=\.)fetch(?=\()/g) ?? []));
   if (!isIn(path, jsonParsers)) used.push(...(source.match(/JSON\.parse(?!`)/g) ?? []));
   return used.map((name) => `${path} uses ${name}`);
+}
+
+function plainKeyUses(path: string, source: string): string[] {
+  const safe = new Set([
+    ...Array.from(source.matchAll(/([\w#]+)(?:: | = new )(?:OrderedMap|IntegerSet)\b/g), ([, name]) => name),
+    ...Object.entries(mayHavePlainKeys).flatMap(([folder, names]) => (isIn(path, [folder]) ? names : [])),
+  ]);
+  const used = new Set(Array.from(source.matchAll(CHOSEN_KEY), ([, receiver, argument]) => receiver ?? argument));
+  return [...used].filter((name) => !safe.has(name)).map((name) => `${path} needs integerKey for '${name}'`);
 }
 
 /** Returns the `restrictedGlobals` that a file uses, in source order and without duplicates. */

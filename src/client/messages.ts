@@ -9,6 +9,7 @@ import {
 import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/scheduling.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
+import { IntegerSet } from '../common/collections/safe-keys.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
 
 export type MessageBytes = string | Uint8Array;
@@ -219,10 +220,10 @@ export function* readRecords({
 export function abortedFilter(
   transactions: readonly { readonly producerId: number; readonly firstOffset: number }[],
 ): (batch: BatchView) => boolean {
-  const ahead = [...transactions].sort((a, b) => a.firstOffset - b.firstOffset);
-  const producers = new Set<number>();
+  const ahead = transactions.toSorted((a, b) => b.firstOffset - a.firstOffset);
+  const producers = new IntegerSet();
   return (batch) => {
-    while (ahead.length > 0 && ahead[0]!.firstOffset <= batch.lastOffset) producers.add(ahead.shift()!.producerId);
+    while (ahead.length > 0 && ahead.at(-1)!.firstOffset <= batch.lastOffset) producers.add(ahead.pop()!.producerId);
     if (!batch.isTransactional) return false;
     if (!batch.isControl) return producers.has(batch.producerId);
     const [marker] = unpackedRecords(batch);

@@ -5,6 +5,7 @@
  */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { totalBytes } from './archive.ts';
 import { transactionEnds } from './history.ts';
 import { type Marker, PartitionScan, type ProducerScan } from './partition-scan.ts';
@@ -38,18 +39,18 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
   const { atMs = Number.POSITIVE_INFINITY } = options;
   const warnings: string[] = [];
   const scans = new Map<SourcePartition, PartitionScan>();
-  const scan = async (label: string, some: readonly SourcePartition[], limits: ReadonlyMap<number, Limit>) => {
+  const scan = async (label: string, some: readonly SourcePartition[], limits: ReadonlyMap<IntegerKey, Limit>) => {
     const total = totalBytes(some.flatMap(({ segments }) => segments));
     await transferEach(some, { ...options, label, total }, async (partition, advance, signal) => {
       const found = new PartitionScan(partition, (producerId = -1) =>
-        Math.min(atMs, limits.get(producerId)?.timeMs ?? atMs),
+        Math.min(atMs, limits.get(integerKey(producerId))?.timeMs ?? atMs),
       );
       for await (const chunk of readBatches(partition, 0, advance, signal)) for (const batch of chunk) found.add(batch);
       scans.set(partition, found);
     });
   };
   await scan('verifying', partitions, new Map());
-  const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<number, Limit>();
+  const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<IntegerKey, Limit>();
   if (limits.size > 0) {
     const affected = partitions.filter((each) => [...scans.get(each)!.producers.keys()].some((id) => limits.has(id)));
     await scan('matching transactions', affected, limits);
@@ -60,7 +61,7 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
         'Restore unrelated topics separately with --topics, or add --partial-transactions',
     );
   }
-  const byProducer = new Map<number, ProducerScan[]>();
+  const byProducer = new Map<IntegerKey, ProducerScan[]>();
   for (const { producers } of scans.values())
     for (const [id, each] of producers) getOrInsert(byProducer, id, () => []).push(each);
   const estimated = await completeTransactions(byProducer, options);
@@ -85,12 +86,12 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
  * time up to which its transactions are known to be complete. All partitions are considered, even those without records
  * from the producer, because its first record there may not have been uploaded.
  */
-function completeUntil(scans: readonly PartitionScan[]): Map<number, Limit> {
+function completeUntil(scans: readonly PartitionScan[]): Map<IntegerKey, Limit> {
   // With a single partition, a transaction cannot be partially uploaded.
   if (scans.length < 2) return new Map();
   const shared = scans.map((scan): Limit => ({ timeMs: scan.completeUntilMs, partition: scan.source })).reduce(earlier);
-  const limits = new Map<number, Limit>();
-  const lastMs = new Map<number, number>();
+  const limits = new Map<IntegerKey, Limit>();
+  const lastMs = new Map<IntegerKey, number>();
   for (const { producers, source: partition } of scans) {
     for (const [id, { open, before }] of producers) {
       const limit = limits.get(id) ?? shared;
@@ -110,10 +111,10 @@ function earlier(a: Limit, b: Limit): Limit {
  * for which the end of that transaction had to be estimated.
  */
 async function completeTransactions(
-  producers: ReadonlyMap<number, readonly ProducerScan[]>,
+  producers: ReadonlyMap<IntegerKey, readonly ProducerScan[]>,
   options: CutOptions,
 ): Promise<number[]> {
-  const lastMarkers = new Map<number, Marker>();
+  const lastMarkers = new Map<IntegerKey, Marker>();
   for (const [id, partitions] of producers) {
     const markers = partitions.flatMap(({ before }) => before ?? []);
     const [last] = markers.sort((a, b) => b.epoch - a.epoch || b.timestampMs - a.timestampMs);
@@ -127,7 +128,7 @@ async function completeTransactions(
     )
     .map(([id, last]) => [id, last.timestampMs] as const);
   const ends = await transactionEnds(options.transactionLog, new Map(ambiguous), options);
-  const estimated = new Set<number>();
+  const estimated = new Set<IntegerKey>();
   for (const [id, last] of lastMarkers) {
     const endMs = ends.get(id);
     const byTime = (marker: Marker, previous: Marker | undefined): boolean => {
@@ -147,7 +148,7 @@ async function completeTransactions(
       }
     }
   }
-  return [...estimated];
+  return Array.from(estimated, Number);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Finds the delayed messages that were pending at a restore's point in time (ADR 0130). */
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { countWhile } from '../../common/collections/binary-search.ts';
 import type { Account } from '../copy/account.ts';
 import {
   type Copies,
@@ -64,8 +65,9 @@ export async function findDelayedMessages(
     found.push({ log, copies, offsets });
     if (partition.endsEarly && offsets.length > 0 && endingEarly.size < all.size) account.warn(OUTDATED);
     // A message that is pending in both logs is sent twice, but stored once.
-    const known = new Set(counted.get(partition.partition));
-    count += offsets.filter((offset) => !known.has(offset)).length;
+    const known = counted.get(partition.partition) ?? [];
+    const isNew = (offset: number) => known[countWhile(known.length, (index) => known[index]! < offset)] !== offset;
+    count += offsets.filter(isNew).length;
     counted.set(partition.partition, offsets);
   }
   return {

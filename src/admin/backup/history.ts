@@ -8,6 +8,7 @@ import { type Decoded, inVersions, type Message } from '../../../protocol/schema
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, IntegerSet, integerKey } from '../../common/collections/safe-keys.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import { totalBytes } from './archive.ts';
 import type { PartitionScan } from './partition-scan.ts';
@@ -24,17 +25,17 @@ const DECIDED_STATES = [2, 3];
  */
 export async function transactionEnds(
   log: readonly SourcePartition[],
-  timesMs: ReadonlyMap<number, number>,
+  timesMs: ReadonlyMap<IntegerKey, number>,
   options: TransferOptions,
-): Promise<Map<number, number>> {
-  const ends = new Map<number, number>();
+): Promise<Map<IntegerKey, number>> {
+  const ends = new Map<IntegerKey, number>();
   if (timesMs.size === 0) return ends;
   await replay(log, 'reading transaction history', options, () => {
     /**
      * The producers that committed or aborted a transaction before their cut time. The set is cleared whenever the scan
      * reaches a gap left by compaction.
      */
-    const followed = new Set<number>();
+    const followed = new IntegerSet();
     const add = (batch: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) followed.clear();
       for (const { key, value } of batch.isControl ? [] : records(batch)) {
@@ -42,18 +43,19 @@ export async function transactionEnds(
           isOfType(key, transactionLogKey) && value !== null ? decode(transactionLogValue, value) : undefined;
         if (state === undefined || !DECIDED_STATES.includes(state.transactionStatus)) continue;
         const { producerId, transactionStartTimestampMs: startMs, transactionLastUpdateTimestampMs: decidedMs } = state;
-        const timeMs = timesMs.get(producerId);
+        const timeMs = timesMs.get(integerKey(producerId));
         if (timeMs === undefined) continue;
         if (decidedMs <= timeMs) followed.add(producerId);
         // A transaction starts after the previous transaction's markers are written, and its own markers are written
         // after its commit or abort decision. Any time between its start and its decision therefore separates the two,
         // and the midpoint tolerates the most clock skew. If the two times are equal, no such time exists, so the
         // transaction is included.
-        else if (startMs < decidedMs && followed.delete(producerId)) ends.set(producerId, (startMs + decidedMs) / 2);
+        else if (startMs < decidedMs && followed.delete(producerId))
+          ends.set(integerKey(producerId), (startMs + decidedMs) / 2);
       }
     };
     const finish = (): void => {
-      for (const producerId of followed) ends.set(producerId, Number.POSITIVE_INFINITY);
+      for (const producerId of followed) ends.set(integerKey(producerId), Number.POSITIVE_INFINITY);
     };
     return { add, finish };
   });
@@ -94,7 +96,7 @@ export async function offsetHistory(
   let isComplete = scans.length > 0;
   const scanOf = new Map(scans.map((scan) => [scan.source, scan]));
   await replay([...scanOf.keys()], 'reading group history', options, (partition) => {
-    const pending = new Map<number, Record[]>();
+    const pending = new Map<IntegerKey, Record[]>();
     /**
      * The log offset of the record that currently applies for each key. As in the group coordinator, the record with
      * the higher offset wins, regardless of which transaction committed last.
@@ -128,10 +130,10 @@ export async function offsetHistory(
       if (batch === undefined) return;
       const found = [...records(batch)];
       if (batch.isControl) {
-        if (controlType(found[0]!) === 'commit') pending.get(batch.producerId)?.forEach(apply);
-        pending.delete(batch.producerId);
+        if (controlType(found[0]!) === 'commit') pending.get(integerKey(batch.producerId))?.forEach(apply);
+        pending.delete(integerKey(batch.producerId));
       } else if (batch.isTransactional) {
-        for (const record of found) getOrInsert(pending, batch.producerId, () => []).push(record);
+        for (const record of found) getOrInsert(pending, integerKey(batch.producerId), () => []).push(record);
       } else if (batch.baseOffset < partition.cutOffset) {
         // Apply only the offset commits up to the cut. A later commit may cover input records whose output is not in
         // the backup.

@@ -41,7 +41,7 @@ const MAX_MARKERS_AFTER = 64;
 
 export class PartitionScan {
   readonly source: SourcePartition;
-  readonly producers = new Map<number, ProducerScan>();
+  readonly producers = new Map<IntegerKey, ProducerScan>();
   /** The largest timestamp of the first batch. */
   firstTimestampMs: number | undefined;
   /**
@@ -92,7 +92,7 @@ export class PartitionScan {
       return;
     }
     const { producerId, producerEpoch: epoch, maxTimestamp: timestampMs, baseOffset: offset } = batch;
-    const producer = getOrInsert(this.producers, producerId, () => new ProducerScan());
+    const producer = getOrInsert(this.producers, integerKey(producerId), () => new ProducerScan());
     if (!batch.isControl) {
       producer.open = { epoch, timestampMs, appendedAfterMs: this.completeUntilMs };
       return;
@@ -172,7 +172,9 @@ export class PartitionScan {
   select(batch: BatchView): BatchView | undefined {
     if (isEmpty(batch) || batch.nextOffset <= this.source.startOffset) return undefined;
     if (batch.isTransactional) {
-      return batch.baseOffset <= (this.producers.get(batch.producerId)?.keptThrough ?? -1) ? batch : undefined;
+      return batch.baseOffset <= (this.producers.get(integerKey(batch.producerId))?.keptThrough ?? -1)
+        ? batch
+        : undefined;
     }
     if (batch.nextOffset <= this.#plainEnd) return batch;
     return batch.baseOffset < this.#plainEnd ? shortened(batch, this.#plainEnd) : undefined;

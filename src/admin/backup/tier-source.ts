@@ -8,7 +8,7 @@ import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
-import { integerKey } from '../../common/collections/safe-keys.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { describeSegment, folderOf, type StoredSegment } from '../../common/storage/manifest.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
 import { BackupError, DamagedObject, damage, readObject } from './archive.ts';
@@ -163,14 +163,15 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
  * because a later leader epoch starts at or before their offsets.
  */
 function lineage(copies: readonly Copy[]) {
-  const starts = new Map<number, number>();
+  const starts = new Map<IntegerKey, number>();
   for (const { leaderEpoch, offset } of copies.flatMap(({ leaderEpochs }) => leaderEpochs)) {
-    starts.set(leaderEpoch, Math.min(offset, starts.get(leaderEpoch) ?? offset));
+    const key = integerKey(leaderEpoch);
+    starts.set(key, Math.min(offset, starts.get(key) ?? offset));
   }
-  const ends = new Map<number, number>();
+  const ends = new Map<IntegerKey, number>();
   let end = Number.POSITIVE_INFINITY;
-  for (const [leaderEpoch, offset] of [...starts].sort(([a], [b]) => b - a)) {
-    ends.set(leaderEpoch, end);
+  for (const [key, offset] of [...starts].sort(([a], [b]) => Number(b) - Number(a))) {
+    ends.set(key, end);
     end = Math.min(end, offset);
   }
   const spans: { copy: Copy; nextOffset: number }[] = [];
@@ -178,7 +179,7 @@ function lineage(copies: readonly Copy[]) {
   for (const copy of [...copies].sort((a, b) => a.startOffset - b.startOffset)) {
     let nextOffset = copy.endOffset + 1;
     for (const [at, { leaderEpoch, offset }] of copy.leaderEpochs.entries()) {
-      const epochEnd = ends.get(leaderEpoch)!;
+      const epochEnd = ends.get(integerKey(leaderEpoch))!;
       if (epochEnd >= (copy.leaderEpochs[at + 1]?.offset ?? nextOffset)) continue;
       nextOffset = Math.max(epochEnd, offset);
       hasDiverged = true;

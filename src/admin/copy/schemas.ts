@@ -15,7 +15,7 @@ import {
   readFrom,
   type SchemaRecord,
 } from '../../client/schemas-topic.ts';
-import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
+import { IntegerSet, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
@@ -68,7 +68,7 @@ export class SchemaCollector {
   readonly #budget: ScanBudget;
   readonly #spent = { records: 0, textBytes: 0, nameBytes: 0 };
   /** The offsets of the records whose `seq` is their offset. */
-  readonly #sequenced = new Set<string>();
+  readonly #sequenced = new IntegerSet();
   readonly #lastVersions = new Map<string, number>();
 
   constructor(topic: string, limits = MIRROR_LIMITS) {
@@ -86,8 +86,8 @@ export class SchemaCollector {
     // Redpanda writes the expected offset in `seq`, and ignores a record that lost the race for it. A different offset
     // alone does not prove that, because the record may have been copied from another topic.
     if (value && typeof seq === 'number') {
-      if (seq === record.offset) this.#sequenced.add(String(seq));
-      else if (this.#sequenced.has(String(seq))) return;
+      if (seq === record.offset) this.#sequenced.add(seq);
+      else if (this.#sequenced.has(seq)) return;
     }
     const key = canonicalKey(fields) ?? text;
     if (Math.max(key.length, text.length) > MAX_KEY_LENGTH) {

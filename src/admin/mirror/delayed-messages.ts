@@ -14,6 +14,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { FETCH_VERSION } from '../../client/fetch.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { scheduledCount } from '../../client/scheduling.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import {
@@ -111,10 +112,10 @@ export async function copyDelayedMessages(
   for (const { name: topic, source: topicId, partitions } of topics) {
     for (let partition = 0; partition < partitions; partition++) {
       const place = { topic, partition };
-      let sequences: Map<number, number> | undefined;
+      let sequences: Map<IntegerKey, number> | undefined;
       const has: CopyOfTarget['has'] = async ({ producerId, baseSequence }) => {
         sequences ??= await lastSequences(destination, place);
-        const hasArrived = isAtOrBefore(baseSequence, sequences.get(mirroredProducerId(producerId)));
+        const hasArrived = isAtOrBefore(baseSequence, sequences.get(integerKey(mirroredProducerId(producerId))));
         if (hasArrived) arrived++;
         return hasArrived;
       };
@@ -142,11 +143,11 @@ export async function copyDelayedMessages(
 }
 
 /** The last sequence number of each producer in a partition, by producer ID. */
-function lastSequences(cluster: Cluster, place: TopicPartition): Promise<Map<number, number>> {
+function lastSequences(cluster: Cluster, place: TopicPartition): Promise<Map<IntegerKey, number>> {
   return toLeader(cluster, place, async (leader) => {
     const body = { topics: [{ name: place.topic, partitionIndexes: [place.partition] }] };
     const found = (await cluster.toLeader(leader, [place], DESCRIBE_PRODUCERS, body)).topics[0]!.partitions[0]!;
     throwIfFailed(found, `DescribeProducers for ${partitionName(place)}`);
-    return new Map(found.activeProducers.map(({ producerId, lastSequence }) => [producerId, lastSequence]));
+    return new Map(found.activeProducers.map(({ producerId, lastSequence }) => [integerKey(producerId), lastSequence]));
   });
 }

@@ -23,14 +23,14 @@ export async function nextWriteExpectedByMs(
   const sinceMs = Math.floor(cluster.ports.clock.now()) - RHYTHM_WINDOW_MS;
   const firstOffsets = await listOffsets(cluster, partitions, Math.max(sinceMs, 0));
   const active = partitions.filter((each) => firstOffsets.get(partitionName(each))! >= 0);
-  const writes = new Map<string, Set<number>>();
+  const writes = new Map<string, number[]>();
   for (const place of active.slice(0, MAX_PARTITIONS)) {
     const name = partitionName(place);
     const offset = Math.max(firstOffsets.get(name)!, endOffsets.get(name)! - MAX_OFFSETS);
     for (const { isControl, producerId, maxTimestamp } of await fetchBatches(cluster, place, offset)) {
       if (isControl || maxTimestamp < sinceMs) continue;
       for (const key of [place.topic, `${place.topic} ${producerId}`])
-        getOrInsert(writes, key, () => new Set()).add(maxTimestamp);
+        getOrInsert(writes, key, () => []).push(maxTimestamp);
     }
   }
   let expectedMs = 0;

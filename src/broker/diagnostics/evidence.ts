@@ -204,7 +204,9 @@ export interface Evidence {
   /** For a missing or empty topic, an existing topic whose name differs by a typo. */
   readonly similar: ReadonlyMap<string, string>;
   /** The contents of the schema registry. Undefined if there is none, or if it could not be read. */
-  readonly schemas: { readonly subjects: ReadonlySet<string>; readonly ids: ReadonlySet<number> } | undefined;
+  readonly schemas:
+    | { readonly subjects: ReadonlySet<string>; readonly ids: Pick<ReadonlySet<number>, 'has'> }
+    | undefined;
 }
 
 /** How long an event remains a finding after it last happened. */

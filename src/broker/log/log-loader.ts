@@ -7,6 +7,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
+import { IntegerSet } from '../../common/collections/safe-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
@@ -48,7 +49,7 @@ export interface LoadedLog {
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerState;
   /** Offsets of the producer snapshots. */
-  readonly snapshots: Set<number>;
+  readonly snapshots: IntegerSet;
   /** Whether the leader epochs in memory differ from those in the checkpoint file. */
   readonly areEpochsDirty: boolean;
   readonly holes: Holes;
@@ -82,15 +83,15 @@ class LogLoader {
   readonly #storage: LogStorage;
   readonly #logger: Logger;
   readonly #segments = new OrderedMap<number, Segment>(ascending);
-  readonly #snapshots = new Set<number>();
+  readonly #snapshots = new IntegerSet();
   readonly #producers: ProducerState;
   #epochs = new LeaderEpochs();
-  #indexed = new Set<number>();
+  #indexed = new IntegerSet();
   #hasEpochs = false;
   readonly #manifest: Manifest | undefined;
   #names: readonly string[] = [];
   /** The base offsets of the segments that are shorter than the manifest says. */
-  readonly #shortened = new Set<number>();
+  readonly #shortened = new IntegerSet();
   /** Whether the manifest lists a segment after the last one that exists. */
   #lacksLastSegment = false;
   /** The offset below which the manifest lists the segments as flushed. It may be ahead of the recovery point. */
@@ -212,7 +213,7 @@ class LogLoader {
     else this.#manifest?.load(names, this.#logger);
     if (await completeSwap(this.#storage, names, this.#manifest, this.#logger)) names = this.#listNames();
     this.#names = names;
-    const withTransactions = new Set<number>();
+    const withTransactions = new IntegerSet();
     for (const name of names) {
       // Track which files exist, because trying to open a missing file costs 30 µs.
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;

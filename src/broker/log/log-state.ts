@@ -8,6 +8,7 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
+import type { IntegerSet } from '../../common/collections/safe-keys.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
@@ -35,7 +36,7 @@ export class LogState {
   readonly metadataFile: PartitionMetadataFile;
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs;
-  readonly snapshots: Set<number>;
+  readonly snapshots: IntegerSet;
   readonly tail: TailCache;
   readonly hasLostRecords: boolean;
   readonly holes: Holes;

@@ -1,5 +1,6 @@
 /** Selects and locks the records that a member acquires from a log read. */
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import { IntegerSet } from '../../common/collections/safe-keys.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
@@ -67,7 +68,7 @@ export interface FoundBatch extends OffsetRange {
  */
 export function foundBatches({ records, abortedTransactions }: ReadRecords, onCorruption: () => void): FoundBatch[] {
   const coming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
-  const aborting = new Set<number>();
+  const aborting = new IntegerSet();
   const found: FoundBatch[] = [];
   for (const buffer of records) {
     for (const view of allBatches(buffer)) {

@@ -32,3 +32,32 @@ export type IntegerKey = number | string;
 export function integerKey(integer: number): IntegerKey {
   return Math.abs(integer) < SMALL_INTEGERS ? integer : `${integer}.0`;
 }
+
+/** A set of integers that a client may choose. Iterates in insertion order. */
+export class IntegerSet {
+  readonly #keys = new Set<IntegerKey>();
+
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  has(integer: number): boolean {
+    return this.#keys.has(integerKey(integer));
+  }
+
+  add(integer: number): void {
+    this.#keys.add(integerKey(integer));
+  }
+
+  delete(integer: number): boolean {
+    return this.#keys.delete(integerKey(integer));
+  }
+
+  clear(): void {
+    this.#keys.clear();
+  }
+
+  *[Symbol.iterator](): Generator<number, void> {
+    for (const key of this.#keys) yield Number(key);
+  }
+}

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { aclKey } from '../../../src/broker/metadata/image/acls.ts';
 import { Authorizer } from '../../../src/broker/security/authorizer.ts';
-import { textKey } from '../../../src/common/collections/safe-keys.ts';
+import { IntegerSet, textKey } from '../../../src/common/collections/safe-keys.ts';
 import { checkPropertyNames } from '../../../src/common/collections/untrusted-json.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 
@@ -12,6 +12,13 @@ test('long strings get short, distinct keys, even if they differ only in an unpa
   const keys = ['a', 'b', '\ud800', '\ud801'].map((last) => textKey(LONG + last));
   expect(new Set(keys).size).toBe(4);
   expect(Math.max(...keys.map(({ length }) => length))).toBeLessThan(100);
+});
+
+test('an IntegerSet returns small and large integers unchanged, in insertion order', () => {
+  const set = new IntegerSet();
+  for (const integer of [2 ** 53 - 1, 0, -(2 ** 40), 2 ** 17, -1, 2 ** 17, 2 ** 31]) set.add(integer);
+  expect([set.delete(2 ** 31), set.has(2 ** 31), set.has(2 ** 17), set.size]).toEqual([true, false, true, 5]);
+  expect([...set]).toEqual([2 ** 53 - 1, 0, -(2 ** 40), 2 ** 17, -1]);
 });
 
 test('an ACL key is short enough for V8 to hash it by content instead of by length', () => {

@@ -7,6 +7,7 @@ import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../../protocol/records/record.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
@@ -98,7 +99,7 @@ export class StateLedger {
   /** The memory cost of the latest record for each key. */
   readonly #records: Costs;
   /** The memory costs of the records in open transactions, keyed by producer ID. */
-  readonly #pending: TimelineMap<number, Costs>;
+  readonly #pending: TimelineMap<IntegerKey, Costs>;
   /** The number of bytes that this partition has charged to each client in the shared pool. */
   readonly #held = new Map<string, number>();
   #isLoading = true;
@@ -162,9 +163,9 @@ export class StateLedger {
   }
 
   transactionEnded(producerId: number, committed: boolean): void {
-    const pending = this.#pending.get(producerId);
+    const pending = this.#pending.get(integerKey(producerId));
     if (pending === undefined) return;
-    this.#pending.delete(producerId);
+    this.#pending.delete(integerKey(producerId));
     for (const [text, { bytes, client }] of pending.entries()) {
       pending.delete(text);
       if (committed) this.#set(this.#records, text, bytes, client);
@@ -190,7 +191,7 @@ export class StateLedger {
 
   #costsOf(producerId: number): Costs {
     if (producerId === NO_PRODUCER_ID) return this.#records;
-    return getOrInsert(this.#pending, producerId, () => this.#newCosts());
+    return getOrInsert(this.#pending, integerKey(producerId), () => this.#newCosts());
   }
 
   #newCosts(): Costs {

@@ -1,4 +1,6 @@
 /** Keeps the subjects and IDs of the schema registry, by reading its topic. */
+
+import { IntegerSet } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import type { Evidence } from '../evidence.ts';
 import type { DiagnosticsPorts } from '../ports.ts';
@@ -26,9 +28,11 @@ export class SchemaCollector {
     if (topic?.id !== this.#topicId) [this.#topicId, this.#offset, this.#versions] = [topic?.id, 0, new Map()];
     if (topic === undefined || !(await this.#catchUp(topic.name).catch(() => false))) return undefined;
     const versions = [...this.#versions.values()];
+    const ids = new IntegerSet();
+    for (const { id } of versions) if (Number.isInteger(id)) ids.add(id);
     return {
       subjects: new Set(versions.flatMap(({ subject, isDeleted }) => (isDeleted ? [] : [subject]))),
-      ids: new Set(versions.map(({ id }) => id)),
+      ids,
     };
   }
 

@@ -5,6 +5,7 @@
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
+import { type IntegerKey, IntegerSet, integerKey } from '../../../common/collections/safe-keys.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 
@@ -23,8 +24,8 @@ export class TransactionTracker {
    * The IDs of the producers for which records of a committed transaction have been read, but not yet the commit
    * marker.
    */
-  readonly #committed = new Set<number>();
-  readonly #aborted = new Map<number, Aborted>();
+  readonly #committed = new IntegerSet();
+  readonly #aborted = new Map<IntegerKey, Aborted>();
   /** Aborted transactions whose batches have not been read yet, by first offset. */
   readonly #pending = new OrderedMap<number, AbortedTransaction>(ascending);
 
@@ -41,7 +42,7 @@ export class TransactionTracker {
     this.#begin(batch.lastOffset);
     if (batch.isControl) return this.#passControl(batch);
     if (!batch.isTransactional) return false;
-    const aborted = this.#aborted.get(batch.producerId);
+    const aborted = this.#aborted.get(integerKey(batch.producerId));
     if (aborted === undefined) {
       this.#committed.add(batch.producerId);
       return false;
@@ -57,8 +58,8 @@ export class TransactionTracker {
     const type = controlType(first.value);
     if (type === 'commit') return !this.#committed.delete(batch.producerId);
     if (type !== 'abort') return false;
-    const aborted = this.#aborted.get(batch.producerId);
-    this.#aborted.delete(batch.producerId);
+    const aborted = this.#aborted.get(integerKey(batch.producerId));
+    this.#aborted.delete(integerKey(batch.producerId));
     if (aborted?.hasData !== true) return true;
     this.onAborted(aborted.transaction);
     return false;
@@ -68,8 +69,8 @@ export class TransactionTracker {
     for (let next = this.#pending.first(); next !== undefined && next[0] <= offset; next = this.#pending.first()) {
       const [firstOffset, transaction] = next;
       this.#pending.delete(firstOffset);
-      if (!this.#aborted.has(transaction.producerId)) {
-        this.#aborted.set(transaction.producerId, { transaction, hasData: false });
+      if (!this.#aborted.has(integerKey(transaction.producerId))) {
+        this.#aborted.set(integerKey(transaction.producerId), { transaction, hasData: false });
       }
     }
   }

@@ -1,6 +1,7 @@
 /** Rebuilds the producer state of a log from its snapshots and batches. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
+import type { IntegerSet } from '../../../common/collections/safe-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import { isExpired } from '../appends/producer-entry.ts';
@@ -15,7 +16,7 @@ export interface RebuildOptions {
   readonly producers: ProducerState;
   readonly storage: LogStorage;
   readonly segments: ReadonlyOrderedMap<number, Segment>;
-  readonly snapshots: Set<number>;
+  readonly snapshots: IntegerSet;
   readonly logStartOffset: number;
   readonly offset: number;
   /** Used if no snapshot is left. */

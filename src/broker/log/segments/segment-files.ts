@@ -4,6 +4,7 @@
  */
 
 import { Mutex } from '../../../common/async/mutex.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../directories/file-names.ts';
@@ -22,7 +23,7 @@ export interface LogStorage {
   /** Set while the directory is being renamed. Wait for this promise before reading `directory`. */
   moving?: Promise<void>;
   /** For each base offset, the segment that currently owns the `.deleted` files named after that offset. */
-  deleted?: Map<number, SegmentFiles>;
+  deleted?: Map<IntegerKey, SegmentFiles>;
 }
 
 /** Renames the directory of an open log. Attempts to open its files wait until the rename completes. */
@@ -74,7 +75,8 @@ export class SegmentFiles {
     const { fs } = this.storage;
     const before = SUFFIXES.map((file) => this.path(file));
     this.#suffix = suffix;
-    if (suffix === '.deleted') this.storage.deleted = (this.storage.deleted ?? new Map()).set(this.baseOffset, this);
+    if (suffix === '.deleted')
+      this.storage.deleted = (this.storage.deleted ?? new Map()).set(integerKey(this.baseOffset), this);
     const after = SUFFIXES.map((file) => this.path(file));
     this.#renamed = this.inTurn(async () => {
       for (const [at, path] of before.entries()) if (await fs.exists(path)) await fs.rename(path, after[at]!);
@@ -84,7 +86,7 @@ export class SegmentFiles {
 
   remove(): Promise<void> {
     if (this.#isGone) return Promise.resolve();
-    if (this.#suffix === '.deleted') this.storage.deleted?.delete(this.baseOffset);
+    if (this.#suffix === '.deleted') this.storage.deleted?.delete(integerKey(this.baseOffset));
     const paths = SUFFIXES.map((file) => this.path(file));
     return this.inTurn(async () => {
       await Promise.all(paths.map((path) => this.storage.fs.remove(path)));
@@ -98,7 +100,7 @@ export class SegmentFiles {
 
   /** Whether the files were removed, or overwritten by the files of this segment's compacted replacement. */
   get #isGone(): boolean {
-    return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;
+    return this.#suffix === '.deleted' && this.storage.deleted?.get(integerKey(this.baseOffset)) !== this;
   }
 
   /** Accesses a file by path, retrying if it was renamed in the meantime. */

@@ -1,6 +1,7 @@
 /** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { StoreError } from '../../../common/storage/store.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import { lostIn } from '../../log/recovery/holes.ts';
@@ -195,9 +196,12 @@ export class RemoteLog implements RemotePart, ReadSource {
     const remote = await abortedBetween(this.#segmentsFrom(from), from, to);
     // Segments overlap, so a transaction may be found twice.
     const byFirstOffset = new Map(
-      [...remote, ...local].map(({ firstOffset, producerId }) => [firstOffset, producerId]),
+      [...remote, ...local].map(({ firstOffset, producerId }) => [
+        integerKey(firstOffset),
+        { producerId, firstOffset },
+      ]),
     );
-    return Array.from(byFirstOffset, ([firstOffset, producerId]) => ({ producerId, firstOffset }));
+    return [...byFirstOffset.values()];
   }
 
   async startFor(leader: TieredLeader): Promise<LocalStart> {

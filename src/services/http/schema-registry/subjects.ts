@@ -1,4 +1,6 @@
 /** Routes under `/subjects` and `/compatibility`. */
+
+import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { deleteSubject, deleteVersion } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
 import { inAllContexts, LATEST, parseVersion, versionOf, versionsOf } from '../../schema-registry/queries.ts';
@@ -57,7 +59,7 @@ function versionRoutes(routes: Routes): void {
   routes.add('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
     const [state, stored] = await versionIn(call, true);
     const referrers = state.referrersOf(stored).filter(({ deleted }) => !deleted || call.flag('deleted'));
-    return call.page([...new Set(referrers.map(({ id }) => id))].sort((a, b) => a - b));
+    return call.page(Array.from(new Set(referrers.map(({ id }) => integerKey(id))), Number).sort((a, b) => a - b));
   });
   routes.add('DELETE /subjects/:subject/versions/:version', (call) => {
     const version = parseVersion(call.param('version'));

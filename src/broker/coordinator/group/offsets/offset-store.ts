@@ -5,6 +5,7 @@
 
 import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../../../common/collections/safe-keys.ts';
 import { type Offset, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import type { OffsetCommitRecord } from '../group-records.ts';
 
@@ -71,7 +72,7 @@ export class OffsetStore {
   readonly #registry: SnapshotRegistry;
   readonly #committed: OffsetTree;
   /** The uncommitted offsets of open transactions, keyed by producer ID. */
-  readonly #pending: TimelineMap<number, OffsetTree>;
+  readonly #pending: TimelineMap<IntegerKey, OffsetTree>;
 
   constructor(registry: SnapshotRegistry) {
     this.#registry = registry;
@@ -148,9 +149,9 @@ export class OffsetStore {
 
   /** Replays a transaction's marker: applies or discards its offsets. */
   replayEndTransaction(producerId: number, committed: boolean): void {
-    const pending = this.#pending.get(producerId);
+    const pending = this.#pending.get(integerKey(producerId));
     if (pending === undefined) return;
-    this.#pending.delete(producerId);
+    this.#pending.delete(integerKey(producerId));
     if (!committed) return;
     for (const groupId of [...pending.groupIds()]) {
       for (const [topic, partitions] of pending.group(groupId)?.entries() ?? []) {
@@ -171,6 +172,6 @@ export class OffsetStore {
 
   #treeOf(producerId: number): OffsetTree {
     if (producerId === NO_PRODUCER_ID) return this.#committed;
-    return getOrInsert(this.#pending, producerId, () => new OffsetTree(this.#registry));
+    return getOrInsert(this.#pending, integerKey(producerId), () => new OffsetTree(this.#registry));
   }
 }
