@@ -255,12 +255,18 @@ async function deadLetters({ a, name, ask, note }, topic) {
   await a.fetch('the released record');
   await a.say('releases it for the last time', [[3, 3, RELEASE]]);
   const text = (bytes) => bytes?.toString() ?? null;
+  const found = await letters(2);
+  const isOfError = ({ key }) => key.startsWith('__dlq.errors.');
   note(
     `share fetch, ${name}: the dead-letter records`,
-    (await letters(2)).map(({ key, value, headers }) => [
+    found.map(({ key, value, headers }) => [
       text(key),
       text(value),
-      headers.map((each) => [each.key, text(each.value)]),
+      headers.filter(isOfError).map((each) => [each.key, text(each.value)]),
     ]),
+  );
+  note(
+    `share fetch, ${name}: other headers of the dead letters`,
+    found.map(({ headers }) => headers.filter((each) => !isOfError(each)).map(({ key }) => key)),
   );
 }
