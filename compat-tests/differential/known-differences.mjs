@@ -119,6 +119,10 @@ export const knownDifferences = new Map([
     'streams group topology-8: has a duplicate subtopology ID (StreamsGroupHeartbeat v1)',
     'streams group topology-9: joins a topic that it does not read (StreamsGroupHeartbeat v1)',
   ]),
+  [
+    'share fetch, dead-true: other headers of the dead letters',
+    'with ACLs, Samsa also copies the headers and timestamp, because a retry may use only what the letter holds',
+  ],
 ]);
 
 function named(why, names) {
