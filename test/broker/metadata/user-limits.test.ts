@@ -1,8 +1,9 @@
 /**
  * Tests the limit on the number of metadata records that one request may generate (Kafka's `MAX_RECORDS_PER_USER_OP`).
  */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import * as aclRules from '../../../src/broker/metadata/image/acls.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
@@ -37,6 +38,16 @@ it('a request can create at most 10,000 ACLs', { tags: 'long' }, async () => {
   });
   await requestsTo(controller).createAcls(acls(0, 10_000));
   expect(securityRecords(test.node.image()).acls.size).toBe(10_000);
+});
+
+it('CreateAcls builds no keys for the stored ACLs that cannot be duplicates', async () => {
+  const requests = requestsTo(test.node.controller);
+  await requests.createAcls(acls(0, 100));
+  const spy = vi.spyOn(aclRules, 'aclKey');
+  onTestFinished(() => spy.mockRestore());
+  await requests.createAcls(acls(99, 2));
+  expect(spy).toHaveBeenCalledTimes(3);
+  expect(securityRecords(test.node.image()).acls.size).toBe(101);
 });
 
 it('a request can delete at most 10,000 ACLs', { tags: 'long' }, async () => {

@@ -36,7 +36,7 @@ export function createAcls(
   acls: readonly Acl[],
 ): Decision<(KafkaError | null)[]> {
   const writer = new RecordWriter(state);
-  const known = new Set(Array.from(securityRecords(state).acls.values(), aclKey));
+  const known = new Set(possibleDuplicates(state, acls).map(aclKey));
   const records: MetadataRecord[] = [];
   const response = acls.map((acl) => {
     const error = invalidAcl(acl);
@@ -51,6 +51,16 @@ export function createAcls(
     return null;
   });
   return { records, response };
+}
+
+/** Building the key of every stored ACL would take time in proportion to their total length, in each request. */
+function possibleDuplicates(state: MetadataImage, acls: readonly Acl[]): Acl[] {
+  let stored = [...securityRecords(state).acls.values()];
+  for (const field of ['resourceName', 'principal', 'host'] as const) {
+    const requested = new Set(acls.map((acl) => acl[field]));
+    stored = stored.filter((acl) => requested.has(acl[field]));
+  }
+  return stored;
 }
 
 /** Returns the deleted ACLs for each filter, including those already matched by an earlier filter in the request. */

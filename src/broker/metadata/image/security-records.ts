@@ -28,8 +28,10 @@ export function securityRecords({ kept }: Pick<MetadataImage, 'kept'>): Security
     const tokens = new Map<string, DelegationToken>();
     for (const record of kept.values()) {
       if (record.type === 'AccessControlEntryRecord') {
-        const { id, ...acl } = record.value;
-        acls.set(id, acl);
+        // A rest pattern is many times slower, and this runs for all ACLs whenever one changes.
+        const { id, resourceType, resourceName, patternType, principal, host, operation, permissionType } =
+          record.value;
+        acls.set(id, { resourceType, resourceName, patternType, principal, host, operation, permissionType });
       } else if (record.type === 'DelegationTokenRecord') tokens.set(record.value.tokenId, record.value);
     }
     return { acls, tokens };
