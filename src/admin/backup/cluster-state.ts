@@ -5,10 +5,14 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { countWhile } from '../../common/collections/binary-search.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
 import { someOf } from '../../common/collections/wording.ts';
-import { aclFinder, aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
+import { aclFinder, aclKey, isPattern, narrow, prefixOf, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { aclSize, CopyBudget, configsSize, NOTHING, offsetSize, type Size, sumOf } from '../copy/metadata-limits.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
 import { describeUsers } from '../users.ts';
 import type { ClusterState } from './archive.ts';
@@ -65,6 +69,34 @@ export function groupsThatFit({ offsets, groupConfigs }: Groups, maxBytes: numbe
 }
 
 /**
+ * Checks the groups against the limits of a restore. Any consumer can add groups to a backup, so with `skipsLargest`,
+ * it returns the largest groups that do not fit instead of throwing.
+ */
+export function groupsBeyondLimits({ offsets, groupConfigs }: Groups, skipsLargest: boolean): string[] {
+  const advice = 'divide the topics with --topics, or leave out the largest groups with --skip-active-groups';
+  const [offsetBudget, configBudget] = [
+    new CopyBudget('group offsets', advice),
+    new CopyBudget('group configs', advice),
+  ];
+  const sizes = new Map<string, { group: string; offsets: Size; configs: Size }>();
+  const add = (group: string, kind: 'offsets' | 'configs', size: Size): void => {
+    const ofGroup = getOrInsert(sizes, textKey(group), () => ({ group, offsets: NOTHING, configs: NOTHING }));
+    ofGroup[kind] = sumOf(ofGroup[kind], size);
+  };
+  for (const each of offsets) add(each.group, 'offsets', offsetSize(each));
+  for (const { group, configs } of groupConfigs) add(group, 'configs', configsSize(Object.entries(configs), group));
+  const charsOf = (each: { offsets: Size; configs: Size }): number => each.offsets.chars + each.configs.chars;
+  return [...sizes.values()]
+    .sort((a, b) => charsOf(a) - charsOf(b))
+    .flatMap(({ group, offsets, configs }) => {
+      if (skipsLargest && !(offsetBudget.hasRoomFor(offsets) && configBudget.hasRoomFor(configs))) return [group];
+      offsetBudget.charge(offsets);
+      configBudget.charge(configs);
+      return [];
+    });
+}
+
+/**
  * Runs `work`, retrying transient failures. If the cluster refuses the request, reports a warning and returns
  * undefined.
  */
@@ -115,20 +147,20 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
 }
 
 /**
- * Returns the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
+ * Yields the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
  * ACLs for that name. All other ACLs are restored only when the whole backup is restored. A DENY rule that
  * covered a topic is copied as a literal rule if it would not otherwise cover the restored topic. So are the ALLOW
  * rules if no rule at all would cover it, because `allow.everyone.if.no.acl.found` would then open it to everyone.
  * @param names the new name of each restored topic
  * @param surviving the topics that still exist. Their current ACLs are used, so that revoked access stays revoked.
  */
-export function aclsToRestore(
+export function* aclsToRestore(
   archived: readonly Acl[],
   existing: readonly Acl[],
   names: ReadonlyMap<string, string>,
   surviving: ReadonlySet<string>,
   isWhole: boolean,
-): Acl[] {
+): Generator<Acl> {
   const isOfTopic = (acl: Acl) => acl.resourceType === ResourceType.TOPIC && acl.patternType === PatternType.LITERAL;
   const governed = new Set(existing.filter(isOfTopic).map(({ resourceName }) => resourceName));
   const isOfSurviving = (acl: Acl) => isOfTopic(acl) && surviving.has(acl.resourceName);
@@ -137,37 +169,51 @@ export function aclsToRestore(
     if (name === undefined) return isWhole ? [acl] : [];
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
   });
+  yield* acls;
   const [before, now, after] = [topicRules(archived), topicRules(existing), topicRules([...existing, ...acls])];
+  const keys = new Map<Acl, string>();
+  const ruleKey = (acl: Acl) =>
+    getOrInsert(keys, acl, () => aclKey({ ...acl, resourceName: '', patternType: PatternType.LITERAL }));
   for (const [from, to] of names) {
-    const inEffect = new Set(
-      after(to)
-        .flatMap((acl) => narrow(acl, new Set([to])))
-        .map(aclKey),
-    );
-    const rules = (surviving.has(from) ? now : before)(from).filter(
-      (acl) => (isPattern(acl) || from !== to) && (acl.permissionType === AclPermission.DENY || inEffect.size === 0),
-    );
-    const copies = rules.flatMap((acl) => narrow(acl, new Set([from]))).map((acl) => ({ ...acl, resourceName: to }));
-    for (const acl of copies) if (!inEffect.has(aclKey(acl))) acls.push(acl);
+    const inEffect = new Set(after(to).map(ruleKey));
+    for (const acl of (surviving.has(from) ? now : before)(from)) {
+      const isNeeded =
+        (isPattern(acl) || from !== to) && (acl.permissionType === AclPermission.DENY || inEffect.size === 0);
+      if (isNeeded && !inEffect.has(ruleKey(acl))) yield { ...acl, resourceName: to, patternType: PatternType.LITERAL };
+    }
   }
-  return acls;
 }
 
 /**
- * Confines ACLs from an archive to the resources that the restore creates, because anyone who can write to the archive
- * can add ACLs to it (ADR 0127). Wildcard and prefixed ACLs become literal ones, and all others are dropped.
+ * Returns a function that confines an ACL from an archive to the resources that the restore creates, because anyone who
+ * can write to the archive can add ACLs to it (ADR 0127). A wildcard or prefixed ACL becomes literal ones,
+ * and one on another resource is dropped.
  */
-export function confinedAcls(acls: readonly Acl[], topics: ReadonlySet<string>, groups: ReadonlySet<string>): Acl[] {
-  const matched = new Map(acls.map((acl) => [acl, new Set<string>()]));
-  for (const [type, names] of [
-    [ResourceType.TOPIC, topics],
-    [ResourceType.GROUP, groups],
-  ] as const) {
-    const rulesOf = aclFinder(acls.filter(({ resourceType }) => resourceType === type));
-    for (const name of names) for (const acl of rulesOf(name)) matched.get(acl)!.add(name);
+export function confinerTo(topics: ReadonlySet<string>, groups: ReadonlySet<string>): (acl: Acl) => Acl[] {
+  const byType = new Map<number, string[]>([
+    [ResourceType.TOPIC, [...topics].sort()],
+    [ResourceType.GROUP, [...groups].sort()],
+  ]);
+  return (acl) => {
+    const names = byType.get(acl.resourceType) ?? [];
+    const first = isPattern(acl) ? prefixOf(acl) : acl.resourceName;
+    const start = countWhile(names.length, (at) => names[at]! < first);
+    const end = isPattern(acl) ? countWhile(names.length, (at) => at < start || names[at]!.startsWith(first)) : start + 1;
+    return narrow(acl, new Set(names.slice(start, end)));
+  };
+}
+
+/** Like `acls.flatMap(expand)` without duplicates, but throws as soon as the result exceeds the limits of a restore. */
+export function limitedAcls(acls: Iterable<Acl>, expand: (acl: Acl) => readonly Acl[], advice: string): Acl[] {
+  const budget = new CopyBudget('ACLs', advice);
+  const byKey = new Map<string, Acl>();
+  for (const acl of acls) {
+    for (const each of expand(acl)) {
+      budget.charge(aclSize(each));
+      byKey.set(aclKey(each), each);
+    }
   }
-  const confined = [...matched].flatMap(([acl, names]) => narrow(acl, names));
-  return [...new Map(confined.map((acl) => [aclKey(acl), acl])).values()];
+  return [...byKey.values()];
 }
 
 /** Returns a function that finds the ACLs of a topic. */

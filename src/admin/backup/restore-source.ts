@@ -23,7 +23,7 @@ import {
   damage,
   segmentKey,
 } from './archive.ts';
-import { confinedAcls, type Warn } from './cluster-state.ts';
+import { confinerTo, limitedAcls, type Warn } from './cluster-state.ts';
 import type { Advance } from './transfer.ts';
 
 export interface SourceSegment {
@@ -226,9 +226,10 @@ export function stateAt(
     warn('ACLs were changed between the backups before and after that time, so review the restored ones');
   // A grant on a reused name must not pass to the new topic. A backup without any ACLs may have failed to read them.
   const grants = removed.filter((acl) => !isPattern(acl) && acl.permissionType === AclPermission.ALLOW);
-  const revoked = new Set(confinedAcls(after.size === 0 ? [] : grants, newTopics, newGroups).map(aclKey));
+  const onNew = confinerTo(newTopics, newGroups);
+  const revoked = new Set((after.size === 0 ? [] : grants).flatMap(onNew).map(aclKey));
   const kept = earlier.acls.filter((acl) => !revoked.has(aclKey(acl)));
-  const acls = [...kept, ...confinedAcls(added, newTopics, newGroups)];
+  const acls = [...kept, ...limitedAcls(added, onNew, 'restore from a single backup, with --backup')];
   return {
     acls: [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()],
     groupConfigs: [...earlier.groupConfigs, ...later.groupConfigs.filter(({ group }) => newGroups.has(group))],

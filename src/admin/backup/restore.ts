@@ -43,6 +43,7 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { totalLimit } from '../copy/limits.ts';
+import { CopyBudget, configsSize, MAX_PARTITIONS, quotaSize } from '../copy/metadata-limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
@@ -65,7 +66,9 @@ import {
   aclsToRestore,
   addGroupConfigs,
   addQuotas,
-  confinedAcls,
+  confinerTo,
+  groupsBeyondLimits,
+  limitedAcls,
   missingUsers,
   topicRules,
   type Warn,
@@ -113,7 +116,7 @@ export interface RestoreOptions extends TransferOptions {
   readonly partitionCounts?: ReadonlyMap<string, number>;
   /** The offset before which a partition ends, regardless of `atMs`. The key is its original `topic-partition`. */
   readonly endOffsets?: ReadonlyMap<string, number>;
-  /** Restores the topics even if groups are in use, so that their offsets cannot be restored. */
+  /** Restores the topics even if groups are in use or too large, so that their offsets cannot be restored. */
   readonly skipActiveGroups?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
 }
@@ -143,7 +146,6 @@ interface Target {
 }
 
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
-const MAX_PARTITIONS = 20_000;
 const MAX_ABORTS_CONFIG = 'samsa.mirror.max.aborted.transactions';
 const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
@@ -195,7 +197,15 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   };
   if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
   const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
-  const groupConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
+  const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
+  const newGroups = { offsets: offsets.filter(({ group }) => groups.has(group)), groupConfigs: newConfigs };
+  const excess = new Set(isPromoting ? [] : groupsBeyondLimits(newGroups, options.skipActiveGroups === true));
+  for (const group of excess) groups.delete(group);
+  if (excess.size > 0) {
+    const largest = someOf([...excess].reverse().map((group) => group.slice(0, 100)));
+    omit(`the offsets and configs of the largest groups are not restored, because they exceed its limits: ${largest}`);
+  }
+  const groupConfigs = newConfigs.filter(({ group, configs }) => !excess.has(group) && Object.keys(configs).length > 0);
   const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account).catch(
     async (failure: unknown) => {
       // Some of the schemas may have been written, and the next run needs the IDs of the others.
@@ -366,12 +376,15 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, o
     );
   }
   const names = new Set<string>();
+  const budget = new CopyBudget('topic configs', 'divide the topics with --topics');
   for (const { source: from, topic } of targets) {
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
     names.add(topic.name);
     for (const damaged of from.damaged) throw damaged;
     from.warnings.forEach(omit);
-    adaptConfigs(topic.name, topic.configs).changes.forEach(omit);
+    const adapted = adaptConfigs(topic.name, topic.configs);
+    adapted.changes.forEach(omit);
+    budget.charge(configsSize(adapted.configs));
   }
   return targets;
 }
@@ -528,17 +541,25 @@ async function planRestore(
   for (const { name, topicId } of restored) if (!topicIds.has(topicId)) surviving.delete(name);
   const archivedAcls = aclsToRestore(state.acls, existingAcls ?? [], names, surviving, isRebuilt);
   const newGroups = new Set(offsets.map(({ group }) => group));
-  for (const { groupId } of archivedAcls.length > 0 ? await listGroups(cluster) : []) newGroups.delete(groupId);
-  const acls = options.allAcls ? archivedAcls : confinedAcls(archivedAcls, new Set(names.values()), newGroups);
-  const kept = new Set(acls.map(aclKey));
-  const withheld = archivedAcls.filter((acl) => !kept.has(aclKey(acl))).length;
-  if (existingAcls !== null && withheld > 0) {
+  for (const { groupId } of state.acls.length > 0 ? await listGroups(cluster) : []) newGroups.delete(groupId);
+  const confine = confinerTo(new Set(names.values()), newGroups);
+  let withheld = 0;
+  const confined = (acl: Acl): Acl[] => {
+    const copies = options.allAcls ? [acl] : confine(acl);
+    if (copies[0] !== acl) withheld += 1;
+    return copies;
+  };
+  const advice = options.allAcls
+    ? 'divide the topics with --topics, or choose another backup with --backup'
+    : 'a wildcard or prefixed ACL counts for each topic or group that it matches, so divide the topics with --topics, or review the ACLs with --dry-run --all-acls';
+  const acls = existingAcls === null ? [] : limitedAcls(archivedAcls, confined, advice);
+  if (withheld > 0) {
     omit(
       `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will be confined to them. ` +
         'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
     );
   }
-  if (existingAcls === null && archivedAcls.length > 0) {
+  if (existingAcls === null && !archivedAcls.next().done) {
     omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
   // A queue's topics are protected without ACLs of their own, but only under their name and with their group.
@@ -558,13 +579,15 @@ async function planRestore(
   const privileged = new Set(
     acls.filter((acl) => isClusterGrant(acl) && !existingKeys.has(aclKey(acl))).map(({ principal }) => principal),
   );
-  if (existingAcls !== null && privileged.size > 0) {
+  if (privileged.size > 0) {
     warn(
       `the backup grants rights on the whole cluster to ${[...privileged].join(', ')}. Check that you trust them all`,
     );
   }
   // A quota can lock out any user, or exempt one from the default quota.
   const quotas = isWhole && options.allAcls === true ? state.quotas : [];
+  const quotaBudget = new CopyBudget('quotas', 'restore without --all-acls, and set the quotas with samsa user quota');
+  for (const quota of quotas) quotaBudget.charge(quotaSize(quota));
   if (isWhole && quotas.length < state.quotas.length) {
     omit(
       'quotas apply to the whole cluster, so they are restored only with --all-acls. Review them with --dry-run --all-acls',
@@ -581,7 +604,7 @@ async function planRestore(
     endOf,
     offsets,
     groupConfigs: state.groupConfigs,
-    acls: existingAcls === null ? [] : acls,
+    acls,
     quotas,
     schemas,
     delayed,

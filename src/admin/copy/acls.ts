@@ -33,12 +33,15 @@ export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<A
   // Create the DENY rules first, so that an interrupted copy never grants more access than the source did.
   const missing = acls.filter((_, at) => !existing.has(keys[at]!)).sort((a, b) => a.permissionType - b.permissionType);
   for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST) {
-    const creations = missing
-      .slice(at, at + ACLS_PER_REQUEST)
-      .map(({ patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType }));
+    const creations = missing.slice(at, at + ACLS_PER_REQUEST).map(creationOf);
     await cluster.retrying(() => createAcls(cluster, creations));
   }
   return missing;
+}
+
+/** Lists the fields, because an archive can add others, such as tagged fields that no limit counts. */
+function creationOf({ resourceType, resourceName, patternType, principal, host, operation, permissionType }: Acl) {
+  return { resourceType, resourceName, resourcePatternType: patternType, principal, host, operation, permissionType };
 }
 
 function allAcls(cluster: Cluster): Promise<Acl[]> {
@@ -93,6 +96,6 @@ export function aclFinder(acls: readonly Acl[]): (name: string) => Acl[] {
   };
 }
 
-function prefixOf({ patternType, resourceName }: Acl): string {
+export function prefixOf({ patternType, resourceName }: Acl): string {
   return patternType === PatternType.PREFIXED ? resourceName : '';
 }

@@ -120,7 +120,13 @@ async function queuePositions(cluster: Cluster, group: string, topics: ReadonlyS
 export function clampedTo(endOffset: number, { states = [], ...position }: GroupOffset): GroupOffset {
   const kept = states
     .filter(({ firstOffset }) => firstOffset < endOffset)
-    .map((state) => ({ ...state, lastOffset: Math.min(state.lastOffset, endOffset - 1) }));
+    // List the fields, so that a source's tagged fields are not passed on to the coordinator.
+    .map(({ firstOffset, lastOffset, deliveryState, deliveryCount }) => ({
+      firstOffset,
+      lastOffset: Math.min(lastOffset, endOffset - 1),
+      deliveryState,
+      deliveryCount,
+    }));
   return { ...position, offset: Math.min(position.offset, endOffset), ...(kept.length > 0 && { states: kept }) };
 }
 

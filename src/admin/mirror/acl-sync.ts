@@ -9,6 +9,7 @@ import { nextTurn } from '../../common/async/sleep.ts';
 import { deleteAcls, filterFor } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import { mapInSlices } from '../copy/limits.ts';
+import { aclSize, CopyBudget, NOTHING } from '../copy/metadata-limits.ts';
 import type { MirrorDefinition } from './definition.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -18,13 +19,9 @@ import type { Ledger } from './ledger.ts';
  */
 const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID];
 
-/** Narrowing multiplies the source's wildcard ACLs by the number of its resources. */
-const MAX_COPIES = 100_000;
-/** Counted as JSON, like the keys of the ACLs. */
-const MAX_COPIED_CHARS = 16_000_000;
 /**
  * Revoked DENY rules stay until their replacements exist, so they would pile up if every sync failed in between. With
- * them, the copies may reach this multiple of both limits, which allows for replacing all of them at once.
+ * them, the copies may reach this multiple of their limit, which allows for replacing all of them at once.
  */
 const OVERLAP_FACTOR = 2;
 /** The limit for comparing the wildcard and prefixed ACLs with the resource names. */
@@ -42,6 +39,8 @@ export class AclSync {
   readonly #ledger: Ledger;
   /** The destination's ACLs as of the last call to `read()`. */
   #localAcls: readonly Acl[] = [];
+  /** The copies of all resource types since the last call to `read()`. */
+  #copied = NOTHING;
 
   constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls'], ledger: Ledger) {
     this.#source = source;
@@ -53,6 +52,7 @@ export class AclSync {
   /** Reads the ACLs of both clusters. Adds a message to `notes` if some or all of them will not be copied. */
   async read(notes: string[]): Promise<void> {
     this.#sourceAcls = null;
+    this.#copied = NOTHING;
     if (this.#scope === 'none') return;
     const all = await readAcls(this.#source, { isPermissionRequired: true }).catch((failure) => {
       if (!(failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED')) throw failure;
@@ -103,28 +103,28 @@ export class AclSync {
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
     const copies: Acl[] = [];
     const withheldDenies = new Set<string>();
-    let [comparisons, yieldedAt, chars] = [0, 0, 0];
+    const advice =
+      this.#scope === 'all'
+        ? 'start the mirror without --all-acls, or with --no-acls'
+        : 'a wildcard or prefixed ACL counts for each resource that it matches, so start the mirror with --all-acls or --no-acls';
+    const budget = new CopyBudget('ACLs', advice);
+    budget.charge(this.#copied);
+    let [comparisons, yieldedAt] = [0, 0];
     for (const acl of acls) {
       if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
         yieldedAt = comparisons;
         await nextTurn(this.#source.ports.clock);
       }
-      const narrowed = this.#scope === 'all' ? [acl] : narrow(acl, names);
-      const sharedChars = narrowed.length === 0 ? 0 : ruleChars(acl);
-      for (const copy of narrowed) {
-        chars += nameChars(copy) + sharedChars;
-        if (chars > MAX_COPIED_CHARS) break;
+      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) {
+        budget.charge(aclSize(copy));
         if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
         else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
       }
       if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
-      if (copies.length <= MAX_COPIES && chars <= MAX_COPIED_CHARS && comparisons <= MAX_COMPARISONS) continue;
-      const advice = 'start the mirror with --all-acls or --no-acls';
-      throw new KafkaError(
-        'POLICY_VIOLATION',
-        `the source has too many ACLs to apply to each mirrored resource; ${advice}`,
-      );
+      if (comparisons > MAX_COMPARISONS)
+        throw new KafkaError('POLICY_VIOLATION', `the source has too many ACLs to compare; ${advice}`);
     }
+    this.#copied = budget.used;
     const keys = await mapInSlices(this.#source, copies, aclKey);
     const kept = new Set(keys);
     // A DENY stays for as long as what may be its replacement is not copied.
@@ -139,7 +139,7 @@ export class AclSync {
     await revoke(AclPermission.ALLOW);
     const missing = copies.filter((_, at) => !existing.has(keys[at]!));
     const denies = revoked.map(({ acl }) => acl).filter(({ permissionType }) => permissionType === AclPermission.DENY);
-    if (missing.length > 0) await this.#checkOverlap(denies, copies.length, chars);
+    if (missing.length > 0) await this.#checkOverlap(resourceType, denies);
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
     await addAcls(this.#destination, missing);
@@ -149,15 +149,18 @@ export class AclSync {
     return { applied: kept.size, claimed: claimed.map(({ acl }) => acl.resourceName) };
   }
 
-  /** Rejects if the copies do not fit next to the DENY rules that are still to be revoked. */
-  async #checkOverlap(denies: readonly Acl[], copies: number, copiedChars: number): Promise<void> {
-    const sizes = await mapInSlices(this.#source, denies, (acl) => nameChars(acl) + ruleChars(acl));
-    const chars = sizes.reduce((sum, size) => sum + size, copiedChars);
-    if (copies + denies.length <= OVERLAP_FACTOR * MAX_COPIES && chars <= OVERLAP_FACTOR * MAX_COPIED_CHARS) return;
-    throw new KafkaError(
-      'POLICY_VIOLATION',
-      `earlier syncs have left ${denies.length} DENY rules that the source has revoked, so its new ACLs do not fit; delete those rules in this cluster`,
-    );
+  /**
+   * Rejects if the copies do not fit next to the DENY rules that are still to be revoked, and the earlier copies on
+   * other resource types.
+   */
+  async #checkOverlap(resourceType: number, denies: readonly Acl[]): Promise<void> {
+    const advice = `earlier syncs have left ${denies.length} DENY rules that the source has revoked, or ACLs on other resource types; delete those in this cluster`;
+    const budget = new CopyBudget('ACLs', advice, OVERLAP_FACTOR);
+    budget.charge(this.#copied);
+    await mapInSlices(this.#source, denies, (acl) => budget.charge(aclSize(acl)));
+    await mapInSlices(this.#source, this.#localAcls, (acl) => {
+      if (acl.resourceType !== resourceType && this.#ledger.has(aclKey(acl))) budget.charge(aclSize(acl));
+    });
   }
 
   /** Halves a request that is too large, or that the controller refuses for needing too many comparisons. */
@@ -174,12 +177,4 @@ export class AclSync {
     await this.#delete(acls.slice(0, half));
     await this.#delete(acls.slice(half));
   }
-}
-
-function nameChars({ resourceName }: Acl): number {
-  return JSON.stringify(resourceName).length;
-}
-
-function ruleChars({ principal, host }: Acl): number {
-  return JSON.stringify(principal + host).length;
 }

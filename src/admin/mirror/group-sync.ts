@@ -24,14 +24,12 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { mapInSlices } from '../copy/limits.ts';
+import { CopyBudget, configsSize, offsetSize } from '../copy/metadata-limits.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The epoch of a share group that no member has ever joined. */
 const NEW_GROUP_EPOCH = 1;
 
-/** The key of each offset repeats its group and topic. This allows about 200,000 offsets with ordinary names. */
-const MAX_OFFSETS_CHARS = 20_000_000;
-const OFFSET_CHARS = 60;
 const IF_REFUSED = "Raise this cluster's limit, delete large groups in the source, or promote with --force";
 
 interface GroupSync {
@@ -43,6 +41,7 @@ interface GroupSync {
   /** All of the destination's topics that belong to the mirror. */
   readonly ownTopics: ReadonlySet<string>;
   readonly localTopics: ReadonlySet<string>;
+  readonly localGroupConfigs: () => Iterable<readonly [group: string, configs: ReadonlyMap<string, string>]>;
   /** Whether the source has a topic of this name that the mirror does not select. */
   readonly isLeftOut: (topic: string) => boolean;
   /** Receives a sentence for each thing that is not copied. */
@@ -59,9 +58,8 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   const { source, destination, ledger, topics, notes } = sync;
   const listed = await readGroupOffsets(source, new Set(topics.keys()), (sentence) => notes.push(sentence));
   const offsets = listed.filter(({ topic, partition }) => partition >= 0 && partition < topics.get(topic)!);
-  const chars = offsets.reduce((sum, { group, topic }) => sum + group.length + topic.length + OFFSET_CHARS, 0);
-  if (chars > MAX_OFFSETS_CHARS)
-    throw new KafkaError('POLICY_VIOLATION', 'the source has too many group offsets; mirror fewer topics');
+  const budget = new CopyBudget('group offsets', 'mirror fewer topics, or delete large groups in the source');
+  await mapInSlices(source, offsets, (each) => budget.charge(offsetSize(each)));
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
@@ -219,6 +217,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       if (changes.length > 0) changed.set(group, changes);
     });
   }
+  await checkConfigLimit(sync, changed);
   await ledger.add(configItems(changed));
   const deleted = new Map<string, ConfigChange[]>();
   try {
@@ -236,6 +235,21 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
     notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
   }
   return found;
+}
+
+/** The earlier copies count too, because they stay when the source stops listing their groups. */
+async function checkConfigLimit(sync: GroupSync, changed: ReadonlyMap<string, readonly ConfigChange[]>): Promise<void> {
+  const { source, ledger } = sync;
+  const advice = 'mirror fewer topics, or delete the configs of unused groups in both clusters';
+  const budget = new CopyBudget('group configs', advice);
+  await mapInSlices(source, changed, ([group, changes]) => {
+    for (const { name, value } of changes) if (value !== null) budget.charge(configsSize([[name, value]], group));
+  });
+  if (budget.used.entries === 0) return;
+  await mapInSlices(source, sync.localGroupConfigs(), ([group, configs]) => {
+    const copies = [...configs].filter(([name]) => ledger.has(configItem(group, name)));
+    budget.charge(configsSize(copies, group));
+  });
 }
 
 function isError(failure: unknown, ...errors: readonly KafkaError['error'][]): failure is KafkaError {

@@ -17,7 +17,8 @@ import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
-import { runInSlices } from '../copy/limits.ts';
+import { mapInSlices, runInSlices } from '../copy/limits.ts';
+import { CopyBudget, configsSize, MAX_PARTITIONS } from '../copy/metadata-limits.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
 import { addSchemas, isTooLarge, readSchemas, scanSchemas } from '../copy/schemas.ts';
@@ -35,8 +36,6 @@ import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
  * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
-/** The source decides how many partitions it has, and each costs the brokers memory and files. */
-export const MAX_PARTITIONS = 20_000;
 const MAX_START_OFFSETS = 2000;
 /** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
 const REFUSAL_MS = 60_000;
@@ -56,6 +55,7 @@ export interface MetadataSyncOptions {
   readonly destination: Cluster;
   readonly localTopic: (name: string) => LocalTopic | undefined;
   readonly localTopicNames: () => string[];
+  readonly localGroupConfigs: () => Iterable<readonly [group: string, configs: ReadonlyMap<string, string>]>;
   readonly localSchemasTopic: string;
   /** The destination's cluster-wide broker configs when the sync starts, which include the mirror's ledger. */
   readonly localConfigs: ReadonlyMap<string, string>;
@@ -121,6 +121,7 @@ export class MetadataSync {
       result,
     );
     this.#checkPartitionCount(topics);
+    await this.#checkConfigLimit(topics);
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
     await this.#ledger.add([]);
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
@@ -145,6 +146,7 @@ export class MetadataSync {
       topics: new Map(topics.filter((topic) => this.#copyOf(topic)).map(({ name, partitions }) => [name, partitions])),
       ownTopics: new Set(this.#ownTopics()),
       localTopics: new Set(this.#options.localTopicNames()),
+      localGroupConfigs: this.#options.localGroupConfigs,
       isLeftOut: (topic: string) => leftOut.has(topic),
       notes: result.notes,
       problems: result.problems,
@@ -210,6 +212,19 @@ export class MetadataSync {
     if (total <= MAX_PARTITIONS) return;
     const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;
     throw new KafkaError('POLICY_VIOLATION', `${limit}; divide the topics among several mirrors with --topics`);
+  }
+
+  /** A copy keeps its configs if the source deletes the topic or a change is refused, so the longer value counts. */
+  async #checkConfigLimit(topics: readonly TopicDefinition[]): Promise<void> {
+    const { source, localTopic } = this.#options;
+    const budget = new CopyBudget('topic configs', 'divide the topics among several mirrors with --topics');
+    const [own, wanted] = [new Set(this.#ownTopics()), new Map(topics.map(({ name, configs }) => [name, configs]))];
+    await mapInSlices(source, new Set([...own, ...wanted.keys()]), (name) => {
+      const configs = new Map(own.has(name) ? localTopic(name)?.configs : undefined);
+      for (const [key, value] of Object.entries(wanted.get(name) ?? {}))
+        if (value.length >= (configs.get(key)?.length ?? 0)) configs.set(key, value);
+      budget.charge(configsSize([...configs].filter(([key]) => isPortableConfig(key))));
+    });
   }
 
   #ownTopics(): string[] {

@@ -22,6 +22,7 @@ import { waitAtMost } from '../../common/async/sleep.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorKey, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { configResource } from '../metadata/image/image.ts';
 import { CatchUp, endOffsets } from './catch-up.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 import { SourceGuard } from './source-guard.ts';
@@ -97,6 +98,12 @@ export class MirrorCoordinator {
       destination: this.#destination,
       localTopic,
       localTopicNames: () => [...metadata.image().topicsByName.keys()],
+      *localGroupConfigs() {
+        for (const [key, configs] of metadata.image().configsByResource) {
+          const { type, name } = configResource(key);
+          if (type === ConfigResourceType.GROUP) yield [name, configs];
+        }
+      },
       localSchemasTopic: config.schemaRegistryTopic,
       localConfigs: metadata.image().configs(ConfigResourceType.BROKER, ''),
     });

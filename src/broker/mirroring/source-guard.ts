@@ -7,7 +7,7 @@ import { decodeResponseInSteps } from '../../../protocol/frames.ts';
 import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
-import { MAX_PARTITIONS } from '../../admin/mirror/metadata-sync.ts';
+import { MAX_PARTITIONS } from '../../admin/copy/metadata-limits.ts';
 import type { ResponseGuard } from '../../client/broker-connection.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { Mutex } from '../../common/async/mutex.ts';
