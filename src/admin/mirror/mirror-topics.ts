@@ -35,6 +35,8 @@ export const CLUSTER_SPECIFIC_NOTE =
 export const MAX_GAPS = 20;
 /** Each stop can keep a broker busy with abort markers. */
 const PARALLEL_STOPS = 8;
+/** A broker limits the elements of a request, and each topic repeats the config keys. */
+const TOPICS_PER_REQUEST = 1000;
 
 export interface NewMirrorTopic {
   readonly name: string;
@@ -150,11 +152,14 @@ async function readStates(link: BrokerLink, names: readonly string[]): Promise<M
   const resourceType = ConfigResourceType.TOPIC;
   const resources = names.map((resourceName) => ({ resourceType, resourceName, configurationKeys }));
   const states = new Map<string, MirrorTopicState>();
-  for (const result of (await link.send(DESCRIBE_CONFIGS, { resources })).results) {
-    const error = errorOf(result, `DescribeConfigs for ${result.resourceName}`);
-    if (error !== null && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-    const state = mirrorTopicState(new Map(result.configs.map(({ name, value }) => [name, value ?? ''])));
-    if (state !== null) states.set(result.resourceName, state);
+  for (let at = 0; at < resources.length; at += TOPICS_PER_REQUEST) {
+    const { results } = await link.send(DESCRIBE_CONFIGS, { resources: resources.slice(at, at + TOPICS_PER_REQUEST) });
+    for (const result of results) {
+      const error = errorOf(result, `DescribeConfigs for ${result.resourceName}`);
+      if (error !== null && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+      const state = mirrorTopicState(new Map(result.configs.map(({ name, value }) => [name, value ?? ''])));
+      if (state !== null) states.set(result.resourceName, state);
+    }
   }
   return states;
 }

@@ -13,6 +13,7 @@ import { CopyBudget } from '../../../src/admin/copy/metadata-limits.ts';
 import * as topicCopies from '../../../src/admin/copy/topics.ts';
 import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
+import { listMirrorTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
@@ -145,6 +146,11 @@ it('50,000 ordinary ACLs on 20,000 topics fit', () => {
   const acls = times(50_000, (at) => acl(`CN=service-${at},OU=payments,O=Example Corporation,C=US`, topicOf(at)));
   const names = new Map(times(20_000, (at) => [topicOf(at), topicOf(at)]));
   expect(limitedAcls(aclsToRestore(acls, [], names, new Set(), true), (each) => [each], '')).toHaveLength(50_000);
+});
+
+it('the names of 20,000 topics can be checked for unfinished restores', { tags: 'long' }, async () => {
+  const { world, fresh } = await start();
+  expect(await world.finish(listMirrorTopics(fresh.cluster, times(20_000, String)))).toEqual([]);
 });
 
 it('tagged fields, which no limit counts, are not copied', async () => {
