@@ -6,12 +6,15 @@
 
 import { createHash } from 'node:crypto';
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
+import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { listOffsets } from '../../client/offsets.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
@@ -48,7 +51,7 @@ import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf } from '../copy/schemas.ts';
-import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
+import { readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
   CLUSTER_SPECIFIC_NOTE,
@@ -165,7 +168,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   source.warnings.forEach(omit);
   const targets = selectTargets(source, options, account);
   await checkMirrorSupport(cluster);
-  const { unfinished, isPromoting } = await findUnfinished(cluster, targets);
+  const { unfinished, isPromoting } = await findUnfinished(cluster, targets, account);
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
   const missing: NewMirrorTopic[] = [];
   for (const { topic } of targets.filter((each) => !isPromoting && !unfinished.has(each.topic.name))) {
@@ -206,6 +209,15 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     omit(`the offsets and configs of the largest groups are not restored, because they exceed its limits: ${largest}`);
   }
   const groupConfigs = newConfigs.filter(({ group, configs }) => !excess.has(group) && Object.keys(configs).length > 0);
+  const resumed = await configureUnfinished(cluster, targets, unfinished, options, account);
+  for (const { source: from, topic } of targets) {
+    const scans = from.partitions.map((each) => cut.scans.get(each)!);
+    if (hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now())) {
+      account.warn(
+        `${topic.name} has records older than its retention period, so they will soon be deleted. To keep them, restore with -c retention.ms=-1`,
+      );
+    }
+  }
   const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account).catch(
     async (failure: unknown) => {
       // Some of the schemas may have been written, and the next run needs the IDs of the others.
@@ -406,7 +418,7 @@ function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyM
 }
 
 /** Returns the topics left by an interrupted run of this restore. Rejects if any other target topic already exists. */
-async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
+async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn }: Account) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
   const restores = mirrors.filter(({ mirror }) => mirror === RESTORE_MIRROR);
@@ -427,7 +439,55 @@ async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
         'Select others with --topics, or use --rename OLD=NEW',
     );
   }
+  const factor = targets[0]?.topic.replicationFactor;
+  const others = topics.filter(({ partitions }) =>
+    partitions.some(({ replicaNodes }) => replicaNodes.length !== factor),
+  );
+  if (factor !== undefined && others.length > 0)
+    warn(
+      `--replication-factor does not apply to ${someOf(others.map(({ name }) => name!))}, which an earlier run has created`,
+    );
   return { unfinished, isPromoting };
+}
+
+/**
+ * Applies `-c` to the topics that an interrupted run has left. Their other configs stay, because they may be from that
+ * run's `-c`. Returns the configs that each existing topic ends up with.
+ */
+async function configureUnfinished(
+  cluster: Cluster,
+  targets: readonly Target[],
+  unfinished: ReadonlySet<string>,
+  { configs: overrides = new Map(), dryRun }: RestoreOptions,
+  { warn, omit }: Account,
+): Promise<Map<string, ReadonlyMap<string, string>>> {
+  if (unfinished.size === 0) return new Map();
+  const sources = new Map(targets.map(({ topic, source }) => [topic.name, source]));
+  const effective = new Map<string, ReadonlyMap<string, string>>();
+  const altered = [];
+  for (const { name, configs } of await readTopics(cluster, (topic) => sources.has(topic))) {
+    const wanted = [...adaptConfigs(name, overrides).configs].filter(([key, value]) => configs[key] !== value);
+    effective.set(name, new Map([...Object.entries(configs), ...(unfinished.has(name) ? wanted : [])]));
+    if (wanted.length === 0) continue;
+    if (!unfinished.has(name)) {
+      warn(`-c does not apply to ${name}, which is already writable; use samsa topic alter`);
+      continue;
+    }
+    const changes = wanted.map(([key, value]) => ({ name: key, value, configOperation: AlterConfigOp.SET }));
+    const resource = { type: ConfigResourceType.TOPIC, name };
+    await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly: dryRun === true }));
+    altered.push(
+      ...sources.get(name)!.partitions.map(({ partition, startOffset }) => ({ topic: name, partition, startOffset })),
+    );
+  }
+  // Retention also applies to an unfinished topic, and a restore cannot put records back before the log start offset.
+  const starts = await listOffsets(cluster, altered, EARLIEST_TIMESTAMP);
+  const shortened = altered.filter((each) => starts.get(partitionName(each))! > each.startOffset).map(partitionName);
+  if (shortened.length > 0)
+    omit(
+      `retention has already deleted records of ${someOf(shortened)}. To get them, delete the topic and restore it again with -c`,
+    );
+  return effective;
 }
 
 /** Reads and verifies everything that the restore needs. Changes nothing. */
@@ -505,13 +565,6 @@ async function planRestore(
     warn(
       `the topics have ${aborted} aborted transactions, so the restore may stop until you raise ${MAX_ABORTS_CONFIG}`,
     );
-  }
-  for (const { source: from, topic } of targets) {
-    if (hasExpiredRecords(topic, from.partitions.map(scanOf), cluster.ports.clock.now())) {
-      warn(
-        `${topic.name} has records older than its retention period, so they will soon be deleted. To keep them, restore with -c retention.ms=-1`,
-      );
-    }
   }
 
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
@@ -677,7 +730,11 @@ function checkPartitionCounts({ scans }: Cut, { partitionCounts }: RestoreOption
   );
 }
 
-function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly PartitionScan[], nowMs: number): boolean {
+function hasExpiredRecords(
+  configs: NewMirrorTopic['configs'],
+  scans: readonly PartitionScan[],
+  nowMs: number,
+): boolean {
   const retentionMs = Number(configs.get('retention.ms') ?? DEFAULT_RETENTION_MS);
   if (retentionMs < 0 || configs.get('cleanup.policy')?.includes('delete') === false) return false;
   return scans.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && nowMs - firstTimestampMs > retentionMs);
