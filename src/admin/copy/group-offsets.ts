@@ -112,7 +112,10 @@ async function queuePositions(cluster: Cluster, group: string, topics: ReadonlyS
     const name = partitionName({ topic, partition });
     const leader = led.get(name);
     const offset = Math.max(stored!, leader?.startOffset ?? 0, (lag === 0 && ends?.get(name)) || 0);
-    return { topic, partition, offset, metadata: '', states: leader?.startOffset === offset ? leader.states : [] };
+    // No record has such an offset, but earlier versions let a consumer store these states, which a backup cannot hold.
+    const states =
+      leader?.startOffset === offset ? leader.states.filter((each) => Number.isSafeInteger(each.lastOffset)) : [];
+    return { topic, partition, offset, metadata: '', states };
   });
 }
 

@@ -106,6 +106,7 @@ export function checkStates(startOffset: number, states: readonly StateBatch[]):
   const isValid = ({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch, at: number): boolean =>
     firstOffset > (states[at - 1]?.lastOffset ?? startOffset - 1) &&
     lastOffset >= firstOffset &&
+    Number.isSafeInteger(lastOffset) &&
     lastOffset - startOffset < 2 ** 31 - 1 &&
     deliveryCount >= 0 &&
     // Archiving records are excluded, because each of them would become a dead letter.

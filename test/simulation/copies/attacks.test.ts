@@ -35,6 +35,7 @@ import { Log } from '../../../src/broker/log/log.ts';
 import { PartitionCopy } from '../../../src/broker/mirroring/partition-copy.ts';
 import { MessageScheduler } from '../../../src/broker/scheduler/message-scheduler.ts';
 import { decodeCopy, schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
+import * as deliveries from '../../../src/broker/share/deliveries.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
@@ -786,6 +787,18 @@ it('a backup that could not be read is not written', async () => {
   await expect(write({ users: ['u'.repeat(100_000)] })).rejects.toThrow(/too large to read.* --full/);
   await expect(write({ delayedMessages: -1 })).rejects.toThrow('delayedMessages is invalid');
   await write({});
+});
+
+it.each(['refuses', 'has stored'])('a backup succeeds if a cluster %s record states above 2^53', async (how) => {
+  const { world, old } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  const states = [{ firstOffset: 2 ** 53 + 10, lastOffset: 2 ** 53 + 20, deliveryState: 2, deliveryCount: 1 }];
+  const position = { group: 'q', topic: 'a', partition: 0, offset: 2 ** 53, metadata: '', isShareGroup: true, states };
+  const spy = vi.spyOn(deliveries, 'checkStates');
+  onTestFinished(() => spy.mockRestore());
+  if (how === 'has stored') spy.mockReturnValue(undefined);
+  expect(await world.finish(writeGroupOffsets(old.cluster, [position]))).toHaveLength(how === 'refuses' ? 1 : 0);
+  await world.backUp(old);
 });
 
 it('a backup leaves out the largest groups, rather than outgrow its metadata', () => {
