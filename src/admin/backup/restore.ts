@@ -51,7 +51,7 @@ import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf } from '../copy/schemas.ts';
-import { readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
+import { hiddenTopics, readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
   CLUSTER_SPECIFIC_NOTE,
@@ -275,7 +275,7 @@ function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOf
 
 /**
  * Leaves out the groups that are running, or consume other topics of this cluster. An edited archive could otherwise send their records
- * to a dead-letter topic that its editor can read (ADR 0127).
+ * to a dead-letter topic that its editor can read (ADR 0127). So are the groups whose topics the user cannot see.
  */
 async function withoutLocalGroups(
   cluster: Cluster,
@@ -286,11 +286,22 @@ async function withoutLocalGroups(
   if (archived.length === 0) return [];
   const others = new Set(await otherTopics(cluster, targets));
   const local = await runningGroups(cluster);
-  for (const { group } of await readGroupOffsets(cluster, others)) local.add(group);
+  const unknown = new Set<string>();
+  for (const { group } of await readGroupOffsets(cluster, others, undefined, (group) => unknown.add(group)))
+    local.add(group);
+  if ((await hiddenTopics(cluster)).length > 0)
+    for (const { groupId } of await listGroups(cluster)) unknown.add(groupId);
+  const unchecked = archived.map(({ group }) => group).filter((group) => unknown.has(group) && !local.has(group));
+  if (unchecked.length > 0)
+    omit(
+      `this user lacks Describe on some topics or groups, so existing groups keep their configs: ${someOf(unchecked)}`,
+    );
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
   if (kept.length > 0)
     note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
-  return archived.filter(({ group }) => !local.has(group)).map((each) => withKnownConfigs(each, omit));
+  return archived
+    .filter(({ group }) => !local.has(group) && !unknown.has(group))
+    .map((each) => withKnownConfigs(each, omit));
 }
 
 /**
@@ -304,7 +315,13 @@ async function checkLocalQueues(
 ) {
   const named = new Set([...topics, ...(renames?.values() ?? [])]);
   const unnamed = targets.map(({ topic }) => topic.name).filter((name) => !named.has(name));
-  const reserved = await topicsOfLocalQueues(cluster, unnamed, await otherTopics(cluster, targets));
+  if (unnamed.length === 0) return;
+  const reserved = await topicsOfLocalQueues(
+    cluster,
+    unnamed,
+    await otherTopics(cluster, targets),
+    await hiddenTopics(cluster),
+  );
   if (reserved.size === 0) return;
   throw new BackupError(
     `${someOf(reserved)} would change a queue of this cluster. If that is intended, give the full name in --topics; ` +

@@ -34,20 +34,23 @@ export function withKnownConfigs({ group, configs }: GroupConfigs, omit: (senten
 /**
  * Returns the new topics that would become the retry or dead-letter topic of a queue that consumes the cluster's own
  * topics, or that would resolve the dead letters in one of its topics.
+ * @param hiddenTopics the local topics that the user may not describe. Any queue may consume them unseen.
  */
 export async function topicsOfLocalQueues(
   cluster: Cluster,
   newTopics: readonly string[],
   localTopics: readonly string[],
+  hiddenTopics: readonly string[] = [],
 ): Promise<Set<string>> {
   if (newTopics.length === 0) return new Set();
-  const reserved = new Set(localTopics.map((topic) => resolvedTopicOf({ topic })));
+  const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic })));
   const [added, local] = [new Set(newTopics), new Set(localTopics)];
   for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
     const topics = topicsOfQueue(queue, await cluster.retrying(() => configsOfGroup(cluster, queue)));
     if (!topics.some((topic) => added.has(topic))) continue;
     const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
-    if (consumed.some((topic) => local.has(topic))) for (const topic of topics) reserved.add(topic);
+    if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic)))
+      for (const topic of topics) reserved.add(topic);
   }
   return new Set(newTopics.filter((name) => reserved.has(name)));
 }

@@ -58,11 +58,13 @@ const OFFSET_OVERHEAD_BYTES = 100;
 /**
  * Returns the committed offsets for these topics from every group that the user is authorized to describe. Offsets in
  * pending transactions are ignored. `warn` receives a sentence for each share group whose ID is too long to describe.
+ * `onHidden` receives each group that the user can list, but not describe.
  */
 export async function readGroupOffsets(
   cluster: Cluster,
   topics: ReadonlySet<string>,
   warn?: (sentence: string) => void,
+  onHidden?: (group: string) => void,
 ): Promise<GroupOffset[]> {
   // Remove duplicates, because two brokers may list the same group while its coordinator is moving.
   const types = new Map((await listGroups(cluster)).map(({ groupId, type }) => [groupId, type]));
@@ -87,7 +89,8 @@ export async function readGroupOffsets(
         warn?.(
           `the offsets of share group ${group.slice(0, MAX_REPEATED_ID_LENGTH)}… are not copied, because ${reason}`,
         );
-      } else if (error !== 'GROUP_AUTHORIZATION_FAILED' && error !== 'GROUP_ID_NOT_FOUND') throw failure;
+      } else if (error === 'GROUP_AUTHORIZATION_FAILED') onHidden?.(group);
+      else if (error !== 'GROUP_ID_NOT_FOUND') throw failure;
     }
   });
   return found;

@@ -88,6 +88,54 @@ it.each(['restore', 'mirror'] as const)(
   },
 );
 
+/** The restoring user may do everything, except with the resource that has an ACL for someone else. */
+async function startWithHidden(resourceType: number, resourceName: string, topic: string) {
+  const world = new Sites(1);
+  const old = await world.open();
+  const fresh = await world.open({
+    ...AUTHORIZER,
+    'super.users': 'User:root',
+    'allow.everyone.if.no.acl.found': 'true',
+  });
+  await world.finish(ensureTopic(fresh.cluster, { name: 'secret' }));
+  const position = { group: 'pay', topic: 'secret', partition: 0, offset: 0, metadata: '', isShareGroup: true };
+  await world.finish(writeGroupOffsets(fresh.cluster, [position]));
+  const on = { resourceType, resourceName, patternType: PatternType.LITERAL, host: '*' };
+  const rule = { ...on, principal: 'User:*', permissionType: AclPermission.ALLOW };
+  const operations = [AclOperation.ALTER_CONFIGS, AclOperation.CREATE];
+  const onRetries = {
+    ...rule,
+    resourceType: ResourceType.TOPIC,
+    resourceName: 'samsa.retry.pay',
+    operation: AclOperation.ALL,
+  };
+  await world.finish(addAcls(fresh.cluster, [onRetries, ...operations.map((operation) => ({ ...rule, operation }))]));
+  await world.finish(ensureTopic(old.cluster, { name: topic }));
+  const configs = { 'errors.deadletterqueue.topic.name': 'dlq.mallory' };
+  const archive = new Archive(world.bucket);
+  const backup = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  await world.finish(archive.writeBackup({ ...backup, groupConfigs: [{ group: 'pay', configs }] }));
+  return { world, fresh };
+}
+
+it.each([
+  ['topic', ResourceType.TOPIC, 'secret'],
+  ['group', ResourceType.GROUP, 'pay'],
+])('a restore does not configure a queue whose %s its user may not describe', async (_, type, name) => {
+  const { world, fresh } = await startWithHidden(type, name, 'orders');
+  const { notCopied } = await world.restore(fresh);
+  expect(await world.finish(configsOfGroup(fresh.cluster, 'pay'))).toEqual({});
+  expect(notCopied).toContainEqual(expect.stringMatching(/keep their configs: pay$/));
+});
+
+it.each(['samsa.retry.pay', 'secret.resolved'])(
+  'a restore does not add %s to a queue whose topic its user may not describe',
+  async (topic) => {
+    const { world, fresh } = await startWithHidden(ResourceType.TOPIC, 'secret', topic);
+    await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow(`${topic} would change a queue`);
+  },
+);
+
 it("a mirror warns if a queue of this cluster has inherited the source's dead-letter topic", async () => {
   const { world, old, fresh } = await start();
   await world.createQueue(old);
