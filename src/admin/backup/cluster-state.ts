@@ -12,7 +12,16 @@ import { someOf } from '../../common/collections/wording.ts';
 import { aclFinder, aclKey, isPattern, narrow, prefixOf, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
-import { aclSize, CopyBudget, configsSize, NOTHING, offsetSize, type Size, sumOf } from '../copy/metadata-limits.ts';
+import {
+  aclSize,
+  CopyBudget,
+  type CopyTotal,
+  configsSize,
+  NOTHING,
+  offsetSize,
+  type Size,
+  sumOf,
+} from '../copy/metadata-limits.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
 import { describeUsers } from '../users.ts';
 import type { ClusterState } from './archive.ts';
@@ -72,11 +81,15 @@ export function groupsThatFit({ offsets, groupConfigs }: Groups, maxBytes: numbe
  * Checks the groups against the limits of a restore. Any consumer can add groups to a backup, so with `skipsLargest`,
  * it returns the largest groups that do not fit instead of throwing.
  */
-export function groupsBeyondLimits({ offsets, groupConfigs }: Groups, skipsLargest: boolean): string[] {
+export function groupsBeyondLimits(
+  { offsets, groupConfigs }: Groups,
+  total: CopyTotal,
+  skipsLargest: boolean,
+): string[] {
   const advice = 'divide the topics with --topics, or leave out the largest groups with --skip-active-groups';
   const [offsetBudget, configBudget] = [
-    new CopyBudget('group offsets', advice),
-    new CopyBudget('group configs', advice),
+    new CopyBudget(total, 'group offsets', advice),
+    new CopyBudget(total, 'group configs', advice),
   ];
   const sizes = new Map<string, { group: string; offsets: Size; configs: Size }>();
   const add = (group: string, kind: 'offsets' | 'configs', size: Size): void => {
@@ -89,7 +102,7 @@ export function groupsBeyondLimits({ offsets, groupConfigs }: Groups, skipsLarge
   return [...sizes.values()]
     .sort((a, b) => charsOf(a) - charsOf(b))
     .flatMap(({ group, offsets, configs }) => {
-      if (skipsLargest && !(offsetBudget.hasRoomFor(offsets) && configBudget.hasRoomFor(configs))) return [group];
+      if (skipsLargest) return offsetBudget.tryCharge(offsets) && configBudget.tryCharge(configs) ? [] : [group];
       offsetBudget.charge(offsets);
       configBudget.charge(configs);
       return [];
@@ -198,14 +211,15 @@ export function confinerTo(topics: ReadonlySet<string>, groups: ReadonlySet<stri
     const names = byType.get(acl.resourceType) ?? [];
     const first = isPattern(acl) ? prefixOf(acl) : acl.resourceName;
     const start = countWhile(names.length, (at) => names[at]! < first);
-    const end = isPattern(acl) ? countWhile(names.length, (at) => at < start || names[at]!.startsWith(first)) : start + 1;
+    const end = isPattern(acl)
+      ? countWhile(names.length, (at) => at < start || names[at]!.startsWith(first))
+      : start + 1;
     return narrow(acl, new Set(names.slice(start, end)));
   };
 }
 
-/** Like `acls.flatMap(expand)` without duplicates, but throws as soon as the result exceeds the limits of a restore. */
-export function limitedAcls(acls: Iterable<Acl>, expand: (acl: Acl) => readonly Acl[], advice: string): Acl[] {
-  const budget = new CopyBudget('ACLs', advice);
+/** Like `acls.flatMap(expand)` without duplicates, but throws as soon as the result exceeds the budget. */
+export function limitedAcls(acls: Iterable<Acl>, expand: (acl: Acl) => readonly Acl[], budget: CopyBudget): Acl[] {
   const byKey = new Map<string, Acl>();
   for (const acl of acls) {
     for (const each of expand(acl)) {

@@ -8,6 +8,7 @@ import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { deletedBefore } from '../copy/account.ts';
 import { aclKey, isPattern } from '../copy/acls.ts';
+import { CopyBudget, CopyTotal } from '../copy/metadata-limits.ts';
 import { COMMAND_LIMITS, type RecordVisitor, SchemaCollector } from '../copy/schemas.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import {
@@ -229,7 +230,8 @@ export function stateAt(
   const onNew = confinerTo(newTopics, newGroups);
   const revoked = new Set((after.size === 0 ? [] : grants).flatMap(onNew).map(aclKey));
   const kept = earlier.acls.filter((acl) => !revoked.has(aclKey(acl)));
-  const acls = [...kept, ...limitedAcls(added, onNew, 'restore from a single backup, with --backup')];
+  const budget = new CopyBudget(new CopyTotal(), 'ACLs', 'restore from a single backup, with --backup');
+  const acls = [...kept, ...limitedAcls(added, onNew, budget)];
   return {
     acls: [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()],
     groupConfigs: [...earlier.groupConfigs, ...later.groupConfigs.filter(({ group }) => newGroups.has(group))],

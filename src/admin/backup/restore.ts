@@ -46,7 +46,7 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { totalLimit } from '../copy/limits.ts';
-import { CopyBudget, configsSize, MAX_PARTITIONS, quotaSize } from '../copy/metadata-limits.ts';
+import { CopyBudget, CopyTotal, configsSize, MAX_PARTITIONS, quotaSize } from '../copy/metadata-limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
@@ -166,7 +166,8 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const account = new Account();
   const { omit } = account;
   source.warnings.forEach(omit);
-  const targets = selectTargets(source, options, account);
+  const total = new CopyTotal();
+  const targets = selectTargets(source, options, account, total);
   await checkMirrorSupport(cluster);
   const { unfinished, isPromoting } = await findUnfinished(cluster, targets, account);
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
@@ -176,7 +177,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     missing.push({ ...topic, configs: withSourceDefaults(topic.configs, effective) });
   }
 
-  const plan = await planRestore(cluster, source, targets, options, account);
+  const plan = await planRestore(cluster, source, targets, options, account, total);
   const { cut, offsets, acls, quotas } = plan;
   const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
@@ -202,7 +203,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
   const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
   const newGroups = { offsets: offsets.filter(({ group }) => groups.has(group)), groupConfigs: newConfigs };
-  const excess = new Set(isPromoting ? [] : groupsBeyondLimits(newGroups, options.skipActiveGroups === true));
+  const excess = new Set(isPromoting ? [] : groupsBeyondLimits(newGroups, total, options.skipActiveGroups === true));
   for (const group of excess) groups.delete(group);
   if (excess.size > 0) {
     const largest = someOf([...excess].reverse().map((group) => group.slice(0, 100)));
@@ -335,7 +336,12 @@ async function otherTopics(cluster: Cluster, targets: readonly Target[]): Promis
   return topics.map(({ name }) => name!).filter((name) => !restored.has(name));
 }
 
-function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, omit, note }: Account): Target[] {
+function selectTargets(
+  source: RestoreSource,
+  options: RestoreOptions,
+  { warn, omit, note }: Account,
+  total: CopyTotal,
+): Target[] {
   const {
     topics: patterns = [],
     renames = new Map<string, string>(),
@@ -405,7 +411,9 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, o
     );
   }
   const names = new Set<string>();
-  const budget = new CopyBudget('topic configs', 'divide the topics with --topics');
+  const advice = 'divide the topics with --topics';
+  new CopyBudget(total, 'partitions', advice).charge({ entries: size, chars: 0 });
+  const budget = new CopyBudget(total, 'topic configs', advice);
   for (const { source: from, topic } of targets) {
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
     names.add(topic.name);
@@ -514,6 +522,7 @@ async function planRestore(
   targets: readonly Target[],
   options: RestoreOptions,
   account: Account,
+  total: CopyTotal,
 ) {
   const { warn, omit } = account;
   const { atMs, topics: patterns = [] } = options;
@@ -622,7 +631,7 @@ async function planRestore(
   const advice = options.allAcls
     ? 'divide the topics with --topics, or choose another backup with --backup'
     : 'a wildcard or prefixed ACL counts for each topic or group that it matches, so divide the topics with --topics, or review the ACLs with --dry-run --all-acls';
-  const acls = existingAcls === null ? [] : limitedAcls(archivedAcls, confined, advice);
+  const acls = existingAcls === null ? [] : limitedAcls(archivedAcls, confined, new CopyBudget(total, 'ACLs', advice));
   if (withheld > 0) {
     omit(
       `${count(withheld, 'ACL')} of the backup would reach beyond the restored topics and groups, and will be confined to them. ` +
@@ -656,7 +665,11 @@ async function planRestore(
   }
   // A quota can lock out any user, or exempt one from the default quota.
   const quotas = isWhole && options.allAcls === true ? state.quotas : [];
-  const quotaBudget = new CopyBudget('quotas', 'restore without --all-acls, and set the quotas with samsa user quota');
+  const quotaBudget = new CopyBudget(
+    total,
+    'quotas',
+    'restore without --all-acls, and set the quotas with samsa user quota',
+  );
   for (const quota of quotas) quotaBudget.charge(quotaSize(quota));
   if (isWhole && quotas.length < state.quotas.length) {
     omit(

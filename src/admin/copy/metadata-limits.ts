@@ -1,7 +1,7 @@
 /**
  * Limits what one mirror or restore adds to a cluster's metadata and coordinators (ADR 0137). Brokers keep all of it in
- * memory, even after a restart, so each kind is limited in entries and in characters before any of it is written.
- * Schemas and delayed messages have limits of their own.
+ * memory, even after a restart, so each kind is limited in entries and in characters before any of it is written, and
+ * all kinds together in estimated memory. Schemas and delayed messages have limits of their own.
  */
 import type { Acl } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -17,32 +17,58 @@ export interface Size {
   readonly chars: number;
 }
 
+/** `entryBytes` is by how much a broker's RSS grows per entry, without its characters. */
 const LIMITS = {
-  ACLs: { entries: 100_000, chars: 16_000_000 },
-  quotas: { entries: 50_000, chars: 4_000_000 },
-  'topic configs': { entries: 300_000, chars: 10_000_000 },
-  'group configs': { entries: 50_000, chars: 5_000_000 },
-  'group offsets': { entries: 250_000, chars: 20_000_000 },
-} satisfies Record<string, Size>;
+  partitions: { entries: MAX_PARTITIONS, chars: 0, entryBytes: 8000 },
+  ACLs: { entries: 100_000, chars: 16_000_000, entryBytes: 2000 },
+  quotas: { entries: 50_000, chars: 4_000_000, entryBytes: 1000 },
+  'topic configs': { entries: 300_000, chars: 10_000_000, entryBytes: 200 },
+  'group configs': { entries: 50_000, chars: 5_000_000, entryBytes: 1000 },
+  'group offsets': { entries: 250_000, chars: 20_000_000, entryBytes: 700 },
+};
+type Kind = keyof typeof LIMITS;
+
+/** Enough for 20,000 partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
+const MAX_TOTAL_BYTES = 330_000_000;
 
 /** What one range of a queue's record states counts as. */
 const STATE_CHARS = 32;
 
 export const NOTHING: Size = { entries: 0, chars: 0 };
 
+/**
+ * The memory of all kinds in one mirror or restore. Each kind counts with the most that it has ever taken, because
+ * copies can stay when a source stops listing their originals.
+ */
+export class CopyTotal {
+  readonly #bytes = new Map<Kind, number>();
+
+  /** Returns whether the kind may have this size, and if so, records it. */
+  admits(kind: Kind, { entries, chars }: Size): boolean {
+    const bytes = entries * LIMITS[kind].entryBytes + 2 * chars;
+    const growth = bytes - (this.#bytes.get(kind) ?? 0);
+    if (growth <= 0) return true;
+    if ([...this.#bytes.values()].reduce((sum, each) => sum + each, growth) > MAX_TOTAL_BYTES) return false;
+    this.#bytes.set(kind, bytes);
+    return true;
+  }
+}
+
 /** Adds up the entries of one kind while they are produced, so that an excess is never built in memory. */
 export class CopyBudget {
-  readonly kind: keyof typeof LIMITS;
+  readonly #total: CopyTotal;
+  readonly #kind: Kind;
   readonly #advice: string;
   readonly #limit: Size;
   #used = NOTHING;
 
   /**
    * @param advice how the operator gets past the limit
-   * @param factor the multiple of the limit that is allowed
+   * @param factor the multiple of the kind's limit that is allowed
    */
-  constructor(kind: keyof typeof LIMITS, advice: string, factor = 1) {
-    this.kind = kind;
+  constructor(total: CopyTotal, kind: Kind, advice: string, factor = 1) {
+    this.#total = total;
+    this.#kind = kind;
     this.#advice = advice;
     this.#limit = { entries: factor * LIMITS[kind].entries, chars: factor * LIMITS[kind].chars };
   }
@@ -51,18 +77,26 @@ export class CopyBudget {
     return this.#used;
   }
 
-  hasRoomFor(size: Size): boolean {
-    const { entries, chars } = sumOf(this.#used, size);
-    return entries <= this.#limit.entries && chars <= this.#limit.chars;
+  /** Like `charge`, but returns false instead of throwing. */
+  tryCharge(size: Size): boolean {
+    const used = sumOf(this.#used, size);
+    if (!this.#isWithinLimit(used) || !this.#total.admits(this.#kind, used)) return false;
+    this.#used = used;
+    return true;
   }
 
   /** @throws POLICY_VIOLATION if there is no room */
   charge(size: Size): void {
-    if (!this.hasRoomFor(size)) {
-      const limit = `one mirror or restore adds at most ${this.#limit.entries}, with ${this.#limit.chars} characters in all`;
-      throw new KafkaError('POLICY_VIOLATION', `too many ${this.kind} to copy: ${limit}; ${this.#advice}`);
-    }
-    this.#used = sumOf(this.#used, size);
+    if (this.tryCharge(size)) return;
+    const limit = this.#isWithinLimit(sumOf(this.#used, size))
+      ? `${MAX_TOTAL_BYTES / 1e6} MB of partitions, ACLs, quotas, configs and offsets together, counted since it was started`
+      : `${this.#limit.entries}, with ${this.#limit.chars} characters in all`;
+    const problem = `too many ${this.#kind} to copy: one mirror or restore adds at most ${limit}`;
+    throw new KafkaError('POLICY_VIOLATION', `${problem}; ${this.#advice}`);
+  }
+
+  #isWithinLimit({ entries, chars }: Size): boolean {
+    return entries <= this.#limit.entries && chars <= this.#limit.chars;
   }
 }
 

@@ -9,7 +9,7 @@ import { nextTurn } from '../../common/async/sleep.ts';
 import { deleteAcls, filterFor } from '../acls.ts';
 import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import { mapInSlices } from '../copy/limits.ts';
-import { aclSize, CopyBudget, NOTHING } from '../copy/metadata-limits.ts';
+import { aclSize, CopyBudget, CopyTotal, NOTHING } from '../copy/metadata-limits.ts';
 import type { MirrorDefinition } from './definition.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -41,8 +41,18 @@ export class AclSync {
   #localAcls: readonly Acl[] = [];
   /** The copies of all resource types since the last call to `read()`. */
   #copied = NOTHING;
+  /** The resource types that have been copied completely since then. */
+  readonly #finished = new Set<number>();
+  readonly #total: CopyTotal;
 
-  constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls'], ledger: Ledger) {
+  constructor(
+    source: Cluster,
+    destination: Cluster,
+    scope: MirrorDefinition['acls'],
+    ledger: Ledger,
+    total = new CopyTotal(),
+  ) {
+    this.#total = total;
     this.#source = source;
     this.#destination = destination;
     this.#scope = scope;
@@ -53,6 +63,7 @@ export class AclSync {
   async read(notes: string[]): Promise<void> {
     this.#sourceAcls = null;
     this.#copied = NOTHING;
+    this.#finished.clear();
     if (this.#scope === 'none') return;
     const all = await readAcls(this.#source, { isPermissionRequired: true }).catch((failure) => {
       if (!(failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED')) throw failure;
@@ -107,7 +118,7 @@ export class AclSync {
       this.#scope === 'all'
         ? 'start the mirror without --all-acls, or with --no-acls'
         : 'a wildcard or prefixed ACL counts for each resource that it matches, so start the mirror with --all-acls or --no-acls';
-    const budget = new CopyBudget('ACLs', advice);
+    const budget = new CopyBudget(this.#total, 'ACLs', advice);
     budget.charge(this.#copied);
     let [comparisons, yieldedAt] = [0, 0];
     for (const acl of acls) {
@@ -144,6 +155,7 @@ export class AclSync {
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
     await addAcls(this.#destination, missing);
     await revoke(AclPermission.DENY);
+    this.#finished.add(resourceType);
     const claimed =
       this.#scope === 'all' ? [] : previous.filter(({ acl, key }) => kept.has(key) && isLocal(acl.resourceName));
     return { applied: kept.size, claimed: claimed.map(({ acl }) => acl.resourceName) };
@@ -155,11 +167,12 @@ export class AclSync {
    */
   async #checkOverlap(resourceType: number, denies: readonly Acl[]): Promise<void> {
     const advice = `earlier syncs have left ${denies.length} DENY rules that the source has revoked, or ACLs on other resource types; delete those in this cluster`;
-    const budget = new CopyBudget('ACLs', advice, OVERLAP_FACTOR);
+    const budget = new CopyBudget(this.#total, 'ACLs', advice, OVERLAP_FACTOR);
     budget.charge(this.#copied);
     await mapInSlices(this.#source, denies, (acl) => budget.charge(aclSize(acl)));
     await mapInSlices(this.#source, this.#localAcls, (acl) => {
-      if (acl.resourceType !== resourceType && this.#ledger.has(aclKey(acl))) budget.charge(aclSize(acl));
+      const isEarlier = acl.resourceType !== resourceType && !this.#finished.has(acl.resourceType);
+      if (isEarlier && this.#ledger.has(aclKey(acl))) budget.charge(aclSize(acl));
     });
   }
 

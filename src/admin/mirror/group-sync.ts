@@ -24,7 +24,7 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { mapInSlices } from '../copy/limits.ts';
-import { CopyBudget, configsSize, offsetSize } from '../copy/metadata-limits.ts';
+import { CopyBudget, type CopyTotal, configsSize, offsetSize } from '../copy/metadata-limits.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The epoch of a share group that no member has ever joined. */
@@ -36,6 +36,7 @@ interface GroupSync {
   readonly source: Cluster;
   readonly destination: Cluster;
   readonly ledger: Ledger;
+  readonly total: CopyTotal;
   /** The topics that are being copied, with their numbers of partitions in the source. */
   readonly topics: ReadonlyMap<string, number>;
   /** All of the destination's topics that belong to the mirror. */
@@ -58,7 +59,11 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   const { source, destination, ledger, topics, notes } = sync;
   const listed = await readGroupOffsets(source, new Set(topics.keys()), (sentence) => notes.push(sentence));
   const offsets = listed.filter(({ topic, partition }) => partition >= 0 && partition < topics.get(topic)!);
-  const budget = new CopyBudget('group offsets', 'mirror fewer topics, or delete large groups in the source');
+  const budget = new CopyBudget(
+    sync.total,
+    'group offsets',
+    'mirror fewer topics, or delete large groups in the source',
+  );
   await mapInSlices(source, offsets, (each) => budget.charge(offsetSize(each)));
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
@@ -241,7 +246,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
 async function checkConfigLimit(sync: GroupSync, changed: ReadonlyMap<string, readonly ConfigChange[]>): Promise<void> {
   const { source, ledger } = sync;
   const advice = 'mirror fewer topics, or delete the configs of unused groups in both clusters';
-  const budget = new CopyBudget('group configs', advice);
+  const budget = new CopyBudget(sync.total, 'group configs', advice);
   await mapInSlices(source, changed, ([group, changes]) => {
     for (const { name, value } of changes) if (value !== null) budget.charge(configsSize([[name, value]], group));
   });

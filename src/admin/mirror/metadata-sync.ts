@@ -18,7 +18,7 @@ import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { mapInSlices, runInSlices } from '../copy/limits.ts';
-import { CopyBudget, configsSize, MAX_PARTITIONS } from '../copy/metadata-limits.ts';
+import { CopyBudget, CopyTotal, configsSize, MAX_PARTITIONS } from '../copy/metadata-limits.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
 import { addSchemas, isTooLarge, readSchemas, scanSchemas } from '../copy/schemas.ts';
@@ -36,6 +36,7 @@ import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
  * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
+const DIVIDE = 'divide the topics among several mirrors with --topics';
 const MAX_START_OFFSETS = 2000;
 /** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
 const REFUSAL_MS = 60_000;
@@ -74,6 +75,7 @@ export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   readonly #acls: AclSync;
   readonly #ledger: Ledger;
+  readonly #total = new CopyTotal();
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
@@ -93,7 +95,7 @@ export class MetadataSync {
     this.#options = options;
     const { mirror, source, destination, definition, localConfigs } = options;
     this.#ledger = new Ledger(destination, mirror, localConfigs, this.#ownTopics().length > 0);
-    this.#acls = new AclSync(source, destination, definition.acls, this.#ledger);
+    this.#acls = new AclSync(source, destination, definition.acls, this.#ledger, this.#total);
   }
 
   /**
@@ -143,6 +145,7 @@ export class MetadataSync {
       source,
       destination: this.#options.destination,
       ledger: this.#ledger,
+      total: this.#total,
       topics: new Map(topics.filter((topic) => this.#copyOf(topic)).map(({ name, partitions }) => [name, partitions])),
       ownTopics: new Set(this.#ownTopics()),
       localTopics: new Set(this.#options.localTopicNames()),
@@ -209,15 +212,17 @@ export class MetadataSync {
     const counts = new Map(this.#ownTopics().map((name) => [name, this.#options.localTopic(name)!.partitions]));
     for (const { name, partitions } of topics) counts.set(name, Math.max(partitions, counts.get(name) ?? 1));
     const total = [...counts.values()].reduce((sum, partitions) => sum + partitions, 0);
-    if (total <= MAX_PARTITIONS) return;
-    const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;
-    throw new KafkaError('POLICY_VIOLATION', `${limit}; divide the topics among several mirrors with --topics`);
+    if (total > MAX_PARTITIONS) {
+      const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;
+      throw new KafkaError('POLICY_VIOLATION', `${limit}; ${DIVIDE}`);
+    }
+    new CopyBudget(this.#total, 'partitions', DIVIDE).charge({ entries: total, chars: 0 });
   }
 
   /** A copy keeps its configs if the source deletes the topic or a change is refused, so the longer value counts. */
   async #checkConfigLimit(topics: readonly TopicDefinition[]): Promise<void> {
     const { source, localTopic } = this.#options;
-    const budget = new CopyBudget('topic configs', 'divide the topics among several mirrors with --topics');
+    const budget = new CopyBudget(this.#total, 'topic configs', DIVIDE);
     const [own, wanted] = [new Set(this.#ownTopics()), new Map(topics.map(({ name, configs }) => [name, configs]))];
     await mapInSlices(source, new Set([...own, ...wanted.keys()]), (name) => {
       const configs = new Map(own.has(name) ? localTopic(name)?.configs : undefined);

@@ -9,7 +9,7 @@ import { stateAt } from '../../../src/admin/backup/restore-source.ts';
 import * as aclCopies from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import * as offsetCopies from '../../../src/admin/copy/group-offsets.ts';
-import { CopyBudget } from '../../../src/admin/copy/metadata-limits.ts';
+import { CopyBudget, CopyTotal } from '../../../src/admin/copy/metadata-limits.ts';
 import * as topicCopies from '../../../src/admin/copy/topics.ts';
 import { AclSync } from '../../../src/admin/mirror/acl-sync.ts';
 import { Ledger } from '../../../src/admin/mirror/ledger.ts';
@@ -94,6 +94,11 @@ it.each<[string, () => Edit, RegExp, Partial<RestoreOptions>?]>([
     () => ({ groupConfigs: times(18_000, (at) => ({ group: `${at}`.padEnd(255, 'g'), configs: RESET })) }),
     /group configs.* --skip-active-groups/,
   ],
+  [
+    'ACLs and offsets that fit only separately',
+    () => ({ acls: times(90_000, (at) => acl(at, 't0')), offsets: times(210_000, offset) }),
+    /offsets.* 330 MB .* --topics/,
+  ],
   ['long offsets', () => ({ offsets: times(5000, (at) => offset(at, LONG)) }), /offsets.* --skip-active-groups/],
   [
     'many record states',
@@ -145,7 +150,19 @@ it('50,000 ordinary ACLs on 20,000 topics fit', () => {
   const topicOf = (at: number) => `payments.settlement.events.v1.${at % 20_000}`;
   const acls = times(50_000, (at) => acl(`CN=service-${at},OU=payments,O=Example Corporation,C=US`, topicOf(at)));
   const names = new Map(times(20_000, (at) => [topicOf(at), topicOf(at)]));
-  expect(limitedAcls(aclsToRestore(acls, [], names, new Set(), true), (each) => [each], '')).toHaveLength(50_000);
+  const total = new CopyTotal();
+  new CopyBudget(total, 'partitions', '').charge({ entries: 20_000, chars: 0 });
+  new CopyBudget(total, 'topic configs', '').charge({ entries: 20_000, chars: 600_000 });
+  new CopyBudget(total, 'group offsets', '').charge({ entries: 50_000, chars: 3_000_000 });
+  const restored = aclsToRestore(acls, [], names, new Set(), true);
+  expect(limitedAcls(restored, (each) => [each], new CopyBudget(total, 'ACLs', ''))).toHaveLength(50_000);
+});
+
+it('a kind that shrinks leaves no room for others, because its copies may have stayed', () => {
+  const total = new CopyTotal();
+  const admits = (kind: 'ACLs' | 'partitions', entries: number) => total.admits(kind, { entries, chars: 0 });
+  expect([admits('ACLs', 100_000), admits('ACLs', 0), admits('partitions', 20_000)]).toEqual([true, true, false]);
+  expect([admits('partitions', 16_000), admits('ACLs', 100_000)]).toEqual([true, true]);
 });
 
 it('the names of 20,000 topics can be checked for unfinished restores', { tags: 'long' }, async () => {
@@ -221,10 +238,9 @@ it('the configs of groups that the source no longer lists still count', async ()
   const perQueue = Object.keys(await addQueue('first')).length;
   await world.finish(deleteGroup(old.cluster, 'first'));
   // Lower the limit to the configs of one queue.
-  vi.spyOn(CopyBudget.prototype, 'hasRoomFor').mockImplementation(function (this: CopyBudget, { entries }) {
-    const isOfGroupConfigs = this.kind === 'group configs';
-    return !isOfGroupConfigs || this.used.entries + entries <= perQueue;
-  });
+  vi.spyOn(CopyTotal.prototype, 'admits').mockImplementation(
+    (kind, { entries }) => kind !== 'group configs' || entries <= perQueue,
+  );
   expect(await addQueue('second')).toEqual({});
   expect(await problems()).toMatch(/too many group configs.* unused groups/);
 });
