@@ -187,7 +187,9 @@ async function examine(name, { roles = fourNodes, settings = [], replicas = '1:2
       const { code, out, err } = await tools.run(`kafka-topics ${args}`, { isPrivate: true });
       assert.equal(code, 0, `${out}${err}`);
     };
-    await topics(`--create --topic orders --replica-assignment ${replicas}`);
+    // With three replicas, `samsa cluster` rightly warns if one of them may acknowledge writes alone.
+    const minIsr = replicas.split(':').length > 2 ? 2 : 1;
+    await topics(`--create --topic orders --replica-assignment ${replicas} --config min.insync.replicas=${minIsr}`);
     // First check that no problems are reported for the healthy cluster. Otherwise, a command that always reports
     // problems would pass this test.
     await said(cluster, (found) => found.kafka.length === 0 && found.samsa.length === 0);
