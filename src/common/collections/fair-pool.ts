@@ -16,8 +16,8 @@ export function poolClient(principal: string | undefined, address: string): stri
 /**
  * A pool of items or bytes shared between clients. A client's share is limited so that it can use most of the capacity
  * but not all of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
- * The one exception is a client that currently holds nothing: it may acquire all the free capacity, so that a single
- * large request can still succeed.
+ * There are two exceptions. A client that currently holds nothing may acquire all the free capacity, so that a single
+ * large request can still succeed. A pool of fewer than five items has no shares, because 20% of it is less than one item.
  */
 export class FairPool {
   /** The size of the pool. Changing it does not affect existing allocations. */
@@ -40,7 +40,8 @@ export class FairPool {
 
   /** The largest amount that `client` may acquire now. */
   available(client: string): number {
-    return Math.max(0, Math.floor(this.capacity - this.#used - this.heldBy(client) / SHARE_OF_FREE));
+    const forOthers = this.capacity > SHARE_OF_FREE ? this.heldBy(client) / SHARE_OF_FREE : 0;
+    return Math.max(0, Math.floor(this.capacity - this.#used - forOthers));
   }
 
   /** Acquires `amount` if it is within the client's share, and returns whether it succeeded. */

@@ -82,6 +82,17 @@ describe('share sessions', () => {
       expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
     }));
 
+  it('of one client can reach a limit of 2, and a closed connection frees its session', () =>
+    Scene.of({ broker: { 'group.share.max.share.sessions': '2' } }, async (scene) => {
+      const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
+      const errors = [];
+      for (const member of [a, b, c]) errors.push((await member.fetch({ shareSessionEpoch: 0 })).errorCode);
+      expect(errors).toEqual([ErrorCode.NONE, ErrorCode.NONE, ErrorCode.SHARE_SESSION_LIMIT_REACHED]);
+      a.link.close();
+      await scene.world.sleep(100);
+      expect((await c.fetch({ shareSessionEpoch: 0 })).errorCode).toBe(ErrorCode.NONE);
+    }));
+
   it('opened by one connection cannot exhaust the session limit', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
       const member = await scene.member();

@@ -13,6 +13,10 @@ describe('FairPool', () => {
     expect(pool.used).toBe(992);
   });
 
+  test('a client may use all of a pool that is too small to leave 20% free', () => {
+    expect([1, 2, 3, 4, 5, 6].map((capacity) => fill(new FairPool(capacity), 'a'))).toEqual([1, 2, 3, 4, 4, 5]);
+  });
+
   test('clients that keep releasing and acquiring converge on equal shares', () => {
     const pool = new FairPool(900);
     fill(pool, 'a');
