@@ -92,6 +92,29 @@ it('an assignment that changes without an epoch bump is resent until the member 
   expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
+it.each([0, 1000])('a new epoch alone does not resend the assignment (assignment interval %i ms)', async (ms) => {
+  const { fixture, beat } = await start(1, withGroupConfigs({ 'share.assignment.interval.ms': ms }));
+  await fixture.setTopics({});
+  await fixture.clock.advance(1);
+  await beat('a');
+  await fixture.clock.advance(1000);
+  await beat('b');
+  await fixture.setTopics({ jobs: 2 });
+  expect(await beat('a')).toMatchObject({ memberEpoch: ms === 0 ? 4 : 3, assignment: null });
+  await fixture.clock.advance(1000);
+  expect(assignmentOf(await beat('a'))).toMatch(/^jobs \d$/);
+  expect(assignmentOf(await beat('a'))).toBeNull();
+});
+
+it('an acknowledged assignment is not resent when another member joins without changing it', async () => {
+  const { beat } = await start(1);
+  await beat('a');
+  await beat('a');
+  const { memberEpoch } = await beat('a');
+  await beat('b');
+  expect(await beat('a')).toMatchObject({ memberEpoch: memberEpoch + 1, assignment: null });
+});
+
 it('a backwards clock jump does not delay the next assignment', async () => {
   const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
   await fixture.clock.advance(1);

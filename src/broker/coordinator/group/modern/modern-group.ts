@@ -144,12 +144,15 @@ export abstract class ModernGroup<M extends ModernMember> {
     reported: ReportedPartitions | null,
     { assigned, revoking }: CurrentAssignment,
   ): boolean {
-    if (reported !== null && this.members.has(memberId)) {
-      this.#acknowledged.set(memberId, reportsExactly(reported, assigned) ? assigned : null);
-    }
+    if (reported !== null) this.setAcknowledged(memberId, reportsExactly(reported, assigned) ? assigned : null);
     const acknowledged = this.#acknowledged.get(memberId);
     if (acknowledged === undefined) return assigned.size === 0 && revoking.size === 0;
     return acknowledged !== null && areSamePartitions(acknowledged, assigned, { ignoresEpochs: true });
+  }
+
+  /** Records the partitions that a member is known to have received, or null if it may have others. */
+  setAcknowledged(memberId: string, assigned: OwnedPartitions | null): void {
+    if (this.members.has(memberId)) this.#acknowledged.set(memberId, assigned);
   }
 
   isEmpty(at?: Offset): boolean {

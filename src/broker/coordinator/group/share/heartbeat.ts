@@ -116,8 +116,10 @@ export function shareHeartbeat(
   const isAtTarget = current.epoch === epoch;
   const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', maxIntervalMs);
   // A member acknowledges an assignment by sending that assignment's epoch in a heartbeat. The assignment is final once
-  // its epoch equals the group epoch.
-  const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
+  // its epoch equals the group epoch. The acknowledgement also covers later epochs, until the partitions change.
+  if (hasOtherPartitions) group.setAcknowledged(memberId, null);
+  else if (isAtTarget && memberEpoch === current.epoch) group.setAcknowledged(memberId, current.assigned);
+  const isAcknowledged = memberEpoch === before.current.epoch && group.acknowledge(memberId, null, current);
   // After an error, a client resends all request fields, including its topic names. It then needs the full assignment
   // again.
   const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
