@@ -1,6 +1,8 @@
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { compress } from '../../../protocol/records/compression.ts';
 import { BATCH_HEADER_BYTES } from '../../../protocol/records/layout.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { append, batch, marker, NOW, openLog } from './fixture.ts';
@@ -64,6 +66,28 @@ describe('a topic with compression.type set to', () => {
       sizes.push(made!.sizeInBytes);
     }
     expect(sizes[1]).toBeLessThan(sizes[0]!);
+  });
+
+  it.each([
+    ['zstd', 19, 0.1, 19],
+    ['zstd', 22, 1, 9],
+    ['zstd', 1, 1, 1],
+    ['zstd', 22, 16, 3],
+    ['gzip', 9, 1, 6],
+    ['gzip', -1, 16, 4],
+  ] as const)('%s at level %i compresses just over %d MiB at level %i', async (type, level, mebibytes, used) => {
+    const { log } = await openLog({
+      compressionType: type,
+      compressionLevels: { [type]: level },
+      maxMessageBytes: 2 ** 25,
+    });
+    const varied = Array.from({ length: 5000 }, (_, index) => `${(index * 7919) % 1013} and ${(index * 31) % 17}`);
+    const value = Buffer.from(varied.join().padEnd(mebibytes * 1024 ** 2, '.'));
+    const sent = buildBatch([{ timestamp: NOW, key: null, value }]);
+    const expected = compress(type, sent.subarray(BATCH_HEADER_BYTES), { level: used });
+    await append(log, sent);
+    const [made] = await stored(log);
+    expect(made!.bytes().subarray(BATCH_HEADER_BYTES).equals(expected)).toBe(true);
   });
 
   it('a specific codec preserves the LogAppendTime timestamp, both in the recompressed batch and in the append result', async () => {

@@ -123,6 +123,20 @@ describe('a worker thread executor', () => {
     expect(short.words[1]).toBe(3);
   });
 
+  it('keeps one spare thread for clients that have no running job', async () => {
+    const executor = workers({ threads: 2 });
+    const { words, open, holding } = latch();
+    const held = [1, 2, 3].map(() => executor.run(hold, words, { client: 'mallory' }));
+    await holding(2);
+    expect(await Promise.all([1, 2].map((n) => executor.run(double, n, { client: 'alice' })))).toEqual([2, 4]);
+    expect(words[1]).toBe(2);
+    held.push(...['bob', 'carol'].map((client) => executor.run(hold, words, { client })));
+    await holding(3);
+    expect(executor.threadCount).toBe(3);
+    open();
+    await Promise.all(held);
+  });
+
   it.runIf(process.platform === 'linux')('lowers the priority of long jobs, and of nothing else', async () => {
     const executor = workers();
     const normal = getPriority();

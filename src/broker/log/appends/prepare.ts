@@ -20,6 +20,14 @@ export interface PrepareRules extends RecordRules {
 
 /** How far a batch may expand if it has to be converted, which can take five times that much memory. */
 const MAX_CONVERTED_BYTES = 80 * 1024 ** 2;
+/**
+ * The highest compression levels for records above a size, largest size first. They keep a conversion to about three
+ * seconds. At level 22, zstd would also need 700 MB for its tables.
+ */
+const MAX_LEVELS: readonly { readonly aboveBytes: number; readonly gzip: number; readonly zstd: number }[] = [
+  { aboveBytes: 16 * 1024 ** 2, gzip: 4, zstd: 3 },
+  { aboveBytes: 1024 ** 2, gzip: 6, zstd: 9 },
+];
 /** Scheduled records are copied about this many times on their way into the scheduler's log. */
 const SCHEDULED_COPIES = 8;
 /** The objects, promises and closures of a batch that waits for the scheduler, however small the batch is. */
@@ -132,12 +140,20 @@ function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
   return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
 }
 
+function levelFor(target: CompressionType, bytes: number, config: LogConfig): number | undefined {
+  const level = config.compressionLevels[target];
+  const max = MAX_LEVELS.find(({ aboveBytes }) => bytes > aboveBytes);
+  if (level === undefined || max === undefined) return level;
+  // For gzip, −1 stands for level 6.
+  return target === 'gzip' ? Math.min(level === -1 ? 6 : level, max.gzip) : Math.min(level, max.zstd);
+}
+
 function convert(batch: BatchView, target: CompressionType, body: Buffer, { config, name }: PrepareRules): Buffer {
   if (body.length > Math.max(MAX_CONVERTED_BYTES, batch.sizeInBytes)) {
     const excess = `it decompresses to more than ${MAX_CONVERTED_BYTES} bytes`;
     throw new KafkaError('MESSAGE_TOO_LARGE', `cannot convert a batch to the compression.type of ${name}: ${excess}`);
   }
-  const level = config.compressionLevels[target];
+  const level = levelFor(target, body.length, config);
   const stored = compress(target, body, level === undefined ? {} : { level });
   const sizeInBytes = BATCH_HEADER_BYTES + stored.length;
   if (sizeInBytes > config.maxMessageBytes) {

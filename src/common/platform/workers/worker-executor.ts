@@ -16,8 +16,9 @@ export interface WorkerExecutorOptions {
   readonly errors: ErrorCodec;
   /**
    * The number of threads for short jobs. Default: one per core, up to four. No core is reserved for the event loop,
-   * because these threads are idle whenever they are waiting for the event loop to give them jobs. Each long job gets
-   * an additional, low-priority thread.
+   * because these threads are idle whenever they are waiting for the event loop to give them jobs. One spare thread
+   * serves clients that have no running job, so that one client cannot hold up all others. Each long job gets an
+   * additional, low-priority thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
@@ -47,7 +48,8 @@ export class WorkerExecutor implements Executor {
   readonly #idle = new Map<WorkerThread, NodeJS.Timeout>();
   /** The queued jobs of each client, with clients in round-robin order. A client with no queued jobs has no entry. */
   readonly #waiting = new Map<string, Set<Waiting>>();
-  #running = 0;
+  /** The client of each running short job. */
+  readonly #running: string[] = [];
   readonly #largeJobs = new Mutex();
   /** Ensures that each client has at most one job at a time in the shared queue of large jobs. */
   readonly #largeJobsByClient = new KeyedMutex();
@@ -75,7 +77,7 @@ export class WorkerExecutor implements Executor {
       );
     const thread = isLong ? this.#take(true) : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
-    const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
+    const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread, client)));
     return this.#abandonable(running, signal);
   }
 
@@ -105,9 +107,9 @@ export class WorkerExecutor implements Executor {
   /** Waits until it is this job's turn, and resolves with the thread to run it on. */
   #turn(client: string, signal: AbortSignal | undefined): Promise<WorkerThread> {
     return new Promise((resolve, reject) => {
-      if (this.#running < this.#threads) {
+      if (this.#mayStart(client)) {
         resolve(this.#take());
-        this.#running++;
+        this.#running.push(client);
         return;
       }
       const jobs = this.#waiting.get(client) ?? new Set();
@@ -128,24 +130,27 @@ export class WorkerExecutor implements Executor {
     });
   }
 
-  /** Frees the thread of a finished short job and starts the next job. */
-  #next(thread: WorkerThread): void {
+  #mayStart(client: string): boolean {
+    return this.#running.length < this.#threads + (this.#running.includes(client) ? 0 : 1);
+  }
+
+  /** Frees the thread of a finished short job and starts the next jobs. */
+  #next(thread: WorkerThread, finished: string): void {
     this.#free(thread);
-    const [first] = this.#waiting;
-    if (first === undefined) {
-      this.#running--;
-      return;
-    }
-    const [client, jobs] = first;
-    const waiting = jobs.values().next().value!;
-    jobs.delete(waiting);
-    this.#waiting.delete(client);
-    if (jobs.size > 0) this.#waiting.set(client, jobs);
-    try {
-      waiting.start(this.#take());
-    } catch (error) {
-      this.#running--;
-      waiting.reject(error);
+    this.#running.splice(this.#running.indexOf(finished), 1);
+    for (const [client, jobs] of this.#waiting) {
+      if (this.#running.length > this.#threads) return;
+      if (!this.#mayStart(client)) continue;
+      const waiting = jobs.values().next().value!;
+      jobs.delete(waiting);
+      this.#waiting.delete(client);
+      if (jobs.size > 0) this.#waiting.set(client, jobs);
+      try {
+        waiting.start(this.#take());
+        this.#running.push(client);
+      } catch (error) {
+        waiting.reject(error);
+      }
     }
   }
 
