@@ -151,6 +151,6 @@ function appendCommitted(
         },
       });
     };
-    partition.startAppend(batch, 'coordinator', { appended, refused, isUrgent: true }, rules);
+    partition.startAppend(batch, 'coordinator', { appended, refused }, rules);
   });
 }

@@ -733,13 +733,13 @@ export class LogState {
   }
 
   /**
-   * A signal that is aborted when the log is closed or fails (see `leave`). It cancels any batch preparation that is
-   * still running.
+   * A signal that is aborted when the log is closed or fails (see `leave`). It cancels the work that is waiting for
+   * a worker thread.
    */
   get closeSignal(): AbortSignal {
     if (this.#closeController === undefined) {
       this.#closeController = new AbortController();
-      // Disable the listener limit, because every waiting append adds an abort listener.
+      // Disable the listener limit, because every waiting job may add an abort listener.
       setMaxListeners(0, this.#closeController.signal);
     }
     return this.#closeController.signal;

@@ -15,7 +15,6 @@ import {
   type AppendOrigin,
   type LeaderAppend,
   type PendingAppend,
-  rejectOvertaken,
 } from './appends/appender.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
@@ -95,21 +94,11 @@ export class Log {
       options.diskSpace,
       options.mirrorLimits,
       (...late) => this.#prepare(...late, true),
-      (appends) => this.#queue.putBack(appends),
+      (task) => this.#queue.push(task),
     );
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
-    this.#queue = new WorkQueue<PendingAppend>({
-      appendAll: (appends) => {
-        const successor: Log | undefined = this.#successor;
-        if (successor === undefined) return this.#appender.appendAll(appends);
-        for (const append of appends) successor.#enqueue(append);
-        return undefined;
-      },
-      isObsolete: (append) => this.#appender.isFenced(append),
-      onOvertaking: rejectOvertaken,
-      schedule: writes.schedule,
-    });
+    this.#queue = new WorkQueue<PendingAppend>((appends) => this.#appender.appendAll(appends), writes.schedule);
   }
 
   get directory(): string {
@@ -256,7 +245,8 @@ export class Log {
   /**
    * Validates batches, assigns their offsets and leader epoch, and appends them. The log takes ownership of `records`.
    * Clients may append only one batch per call, while coordinators and the Raft leader may append several. Appends are
-   * written in call order, unless they are urgent (see `AppendListener`), and pending appends share a write.
+   * written in call order, and pending appends share a write. While a client append waits for its preparation,
+   * everything but later client appends overtakes it (see `WaitingAppends`).
    * @param listener receives a `KafkaError` if the append is rejected: NOT_LEADER_OR_FOLLOWER if a later epoch started
    * before the write, or an `InvalidRecordError` listing the invalid records
    */
@@ -295,7 +285,7 @@ export class Log {
     this.#append(records, { leaderEpoch, origin: 'mirror', operation }, listener);
   }
 
-  /** Resolves when all appends and other operations queued so far have completed. */
+  /** Resolves when all work queued so far has completed, except for client appends that wait for a preparation. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.#queue.step(resolve));
   }
@@ -305,7 +295,7 @@ export class Log {
       this.#successor.#append(records, source, listener);
       return;
     }
-    // A mirror partition rejects client batches, so its own appends must not wait for their preparation.
+    // A mirror partition rejects client batches, so preparing them would be wasted.
     const isWritable = this.#state.life === 'open' && this.#state.config.mirror === null;
     const preparation =
       source.origin === 'replication' || source.origin === 'mirror' || !isWritable
@@ -317,7 +307,7 @@ export class Log {
   #enqueue(append: PendingAppend): void {
     if (this.#successor !== undefined) this.#successor.#enqueue(append);
     else if (this.#state.life !== 'open') append.listener.refused(this.#state.refusal());
-    else this.#queue.append(append);
+    else this.#queue.push(append);
   }
 
   #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener, isNeeded = false): Preparation | undefined {
@@ -325,16 +315,7 @@ export class Log {
     const { executor, clock } = this.#options;
     if (executor === undefined || !(isNeeded || mayNeedPreparation(records, config))) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
-    return Preparation.begin(
-      input,
-      {
-        executor,
-        budget: this.#turnBudget,
-        sender,
-        signal: () => this.#state.closeSignal,
-      },
-      isNeeded,
-    );
+    return Preparation.begin(input, { executor, budget: this.#turnBudget, sender }, isNeeded);
   }
 
   // Reading
@@ -401,6 +382,7 @@ export class Log {
       if (role === 'leader') state.epochs.assign(epoch, state.nextOffset);
       begun(state.nextOffset);
     });
+    this.#appender.waiting.wake();
   }
 
   // Producers
@@ -541,14 +523,18 @@ export class Log {
 
   /**
    * Closes the log cleanly: persists all in-memory state, flushes, and closes the files. Idempotent. If the log has
-   * failed, its files are closed without writing anything.
+   * failed, its files are closed without writing anything. Client appends that wait for a preparation are rejected.
    * @param batch if given, flushing is deferred so that many logs can be flushed together
    */
   async close(batch?: WriteBatch): Promise<void> {
     const { life } = this.#state;
     if (life !== 'open' && life !== 'failed') return;
+    const close = (): Promise<void> => {
+      this.#appender.waiting.wake();
+      return this.#state.writeForCleanStart(batch);
+    };
     try {
-      if (life === 'open') await this.#alone('close', () => this.#state.writeForCleanStart(batch));
+      if (life === 'open') await this.#alone('close', close);
     } finally {
       await this.#state.release();
     }
@@ -569,6 +555,7 @@ export class Log {
     const state = this.#state;
     const move = async (): Promise<void> => {
       state.markDeleted();
+      this.#appender.waiting.wake();
       await state.leaveJournal();
       await state.settle();
       await renameDirectory(state.storage, directory);
@@ -588,12 +575,16 @@ export class Log {
   /**
    * Pauses appends while `replace` runs, then redirects them to the log that it returns. If `replace` rejects, nothing
    * changes.
+   * @param publish makes the successor known. The pending appends move to it in the same step, ahead of any new ones.
    */
-  async handOver(replace: () => Promise<Log>): Promise<void> {
+  async handOver(replace: () => Promise<Log>, publish?: (successor: Log) => void): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     await this.#alone('hand over', async () => {
       try {
-        this.#successor = await replace();
+        const successor = await replace();
+        publish?.(successor);
+        this.#successor = successor;
+        for (const append of [...this.#appender.waiting.takeAll(), ...this.#queue.takeAppends()]) this.#enqueue(append);
       } catch (error) {
         // Catch the error so that it does not take this log offline. It may have come from a different disk.
         failure = { error };

@@ -15,9 +15,8 @@ function slowBroker() {
   const due: (() => void)[] = [];
   let nowMs = 0;
   const clock = { monotonic: () => (nowMs += 4), nextTurn: (callback) => void due.push(callback) } as Clock;
-  const { signal } = new AbortController();
   const executor = { run: () => new Promise(() => {}) } as never;
-  const options = { executor, budget: new TurnBudget(clock), signal: () => signal };
+  const options = { executor, budget: new TurnBudget(clock) };
   return {
     /** Begins a batch from each of 40 clients, and returns the preparations that ran on the event loop. */
     inlineOf: (records: Buffer) =>

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
@@ -18,7 +19,11 @@ import { append, batch, DIRECTORY, marker, NOW, openLog, readAll, valuesIn } fro
  * finish.
  */
 class HeldExecutor implements Executor {
-  readonly held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
+  readonly held: {
+    readonly finish: () => void;
+    readonly fail: (error: Error) => void;
+    readonly signal: AbortSignal | undefined;
+  }[] = [];
 
   run<Input, Output>(job: Job<Input, Output>, input: Input, { signal }: RunOptions = {}): Promise<Output> {
     return new Promise((resolve, reject) => {
@@ -31,7 +36,7 @@ class HeldExecutor implements Executor {
           reject(error);
         }
       };
-      this.held.push({ finish, fail: reject });
+      this.held.push({ finish, fail: reject, signal });
     });
   }
 
@@ -58,6 +63,15 @@ async function turns(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
+function delayed(): Buffer {
+  const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('1000') }];
+  return buildBatch([{ timestamp: NOW, key: null, value: Buffer.alloc(LARGE_BYTES), headers }]);
+}
+
+const urgent = (log: Log, records: Buffer, origin: AppendOrigin = 'client', leaderEpoch = 0) =>
+  new Promise<AppendInfo>((appended, refused) =>
+    log.startAppend(records, { leaderEpoch, origin }, { appended, refused, isUrgent: true }),
+  );
 const names = async (log: Log) =>
   (await readAll(log)).map(([offset, value]) => `${offset}:${value.replace(/\.+$/, '')}`);
 const offsets = (infos: readonly AppendInfo[]) => infos.map(({ baseOffset }) => baseOffset);
@@ -162,22 +176,90 @@ describe('appends that are recompressed in a worker', () => {
     expect(await names(log)).toEqual(['0:a', '1:b', '2:c']);
   });
 
-  it('complete before a truncation or close that was requested after them', async () => {
-    const { log, executor, reopen } = await bench();
-    const before = append(log, large('a'));
-    const truncated = log.truncateTo(0);
-    const after = append(log, large('b'));
-    const closed = log.close();
-    executor.held[1]!.finish();
-    await turns();
-    expect(log.isClosed).toBe(false);
+  it.each<[string, (log: Log) => Promise<unknown>]>([
+    ['retention', (log) => log.deleteOldSegments()],
+    ['truncation', (log) => log.truncateTo(0)],
+    ['DeleteRecords', (log) => log.saveManifest()],
+    ['settled()', (log) => log.settled()],
+    [
+      "a coordinator's append",
+      (log) => log.appendAsLeader(marker('abort', 9), { leaderEpoch: 0, origin: 'coordinator' }),
+    ],
+  ])('do not hold up %s', async (_, task) => {
+    const { log, executor } = await bench();
+    const sent = Promise.all([append(log, large('a')), append(log, batch(['b']))]);
+    await task(log);
     executor.held[0]!.finish();
-    expect(await before).toMatchObject({ baseOffset: 0 });
-    await truncated;
-    expect(await after).toMatchObject({ baseOffset: 0 });
-    await closed;
-    expect(await errorOf(append(log, large('c')))).toBe('NOT_LEADER_OR_FOLLOWER');
-    expect(await names(await reopen({ wasCleanlyClosed: true }))).toEqual(['0:b']);
+    await sent;
+    expect(await valuesIn(log)).toEqual(['a'.padEnd(LARGE_BYTES, '.'), 'b']);
+  });
+
+  it.each<[string, (log: Log) => unknown, string]>([
+    ['closed', (log) => log.close(), 'NOT_LEADER_OR_FOLLOWER'],
+    ['deleted', (log) => log.moveAway(`${DIRECTORY}-delete`), 'UNKNOWN_TOPIC_OR_PARTITION'],
+    ['in a new epoch', (log) => log.beginEpoch(1, 'follower'), 'NOT_LEADER_OR_FOLLOWER'],
+  ])('are rejected, and their jobs aborted, once the log is %s', async (_, end, error) => {
+    const { log, executor } = await bench();
+    const outcomes = [errorOf(append(log, large('a'))), errorOf(urgent(log, large('b')))];
+    await turns();
+    outcomes.push(errorOf(append(log, large('c'))));
+    await end(log);
+    expect(await Promise.all(outcomes)).toEqual([error, error, error]);
+    expect(executor.held.map(({ signal }) => signal?.aborted)).toEqual([true, true, true]);
+    expect(log.logEndOffset).toBe(0);
+  });
+
+  it("complete before later tasks if they are a coordinator's", async () => {
+    const { log, executor } = await bench();
+    for (const records of [large('a'), batch(['b'])])
+      void log.appendAsLeader(records, { leaderEpoch: 0, origin: 'coordinator' });
+    const settled = log.settled().then(() => names(log));
+    await turns();
+    executor.held[0]!.finish();
+    expect(await settled).toEqual(['0:a', '1:b']);
+  });
+
+  it('keep their order if one turns out to need a worker after it has waited', async () => {
+    const { log, executor, clock } = await bench({ compressionType: 'producer' });
+    const noise = () => batch([randomBytes(LARGE_BYTES).toString('hex')], { compression: 'gzip' });
+    const order: number[] = [];
+    for (const [at, records] of [noise(), delayed(), batch(['a']), noise(), batch(['b'])].entries()) {
+      const listener = { scheduled() {}, appended: () => void order.push(at), refused() {} };
+      log.startAppend(records, { leaderEpoch: 0, origin: 'client' }, listener);
+    }
+    for (const [job, expected] of [
+      [0, [0]],
+      [1, [0]],
+      [2, [0, 1, 2, 3, 4]],
+    ] as const) {
+      await turns();
+      executor.held[job]!.finish();
+      await turns();
+      await clock.advance(1);
+      await turns();
+      expect(order).toEqual(expected);
+    }
+  });
+
+  it('move to the successor of their log, ahead of its new appends and markers', async () => {
+    const { log, executor } = await bench();
+    const { log: successor } = await bench(log.config);
+    successor.updateConfig(log.config);
+    const transactional = large('aborted', { producerId: 5, producerEpoch: 0, baseSequence: 0, isTransactional: true });
+    const sent = [append(log, large('a')), append(log, transactional)];
+    const handedOver = log.handOver(async () => successor);
+    const retention = log.deleteOldSegments();
+    sent.push(append(log, batch(['b'])));
+    await handedOver;
+    sent.push(append(successor, batch(['c'])));
+    const outcomes = Promise.all(sent.map(errorOf));
+    await urgent(successor, marker('abort', 5), 'coordinator');
+    await retention;
+    await log.moveAway(`${DIRECTORY}-delete`);
+    await log.abandon();
+    for (const { finish } of executor.held) finish();
+    expect(await outcomes).toEqual(['none', 'REQUEST_TIMED_OUT', 'none', 'none']);
+    expect(await names(successor)).toEqual(['1:a', '2:b', '3:c']);
   });
 
   it('are rejected without waiting for a worker when the log is abandoned or its disk fails', async () => {
@@ -212,6 +294,11 @@ describe('appends that are recompressed in a worker', () => {
       };
       for (let step = 0; step < 60; step++) {
         const chance = random.float();
+        if (chance < 0.12) {
+          // Tasks do not wait for workers, so both logs must reach the same state first.
+          for (const { finish } of there.executor.held.splice(0)) finish();
+          await Promise.all(outcomes.flat());
+        }
         if (chance < 0.08) {
           const offset = Math.floor(random.float() * 40);
           both((log) => log.truncateTo(offset));
@@ -246,12 +333,7 @@ describe('appends that are recompressed in a worker', () => {
 });
 
 describe('an urgent append', () => {
-  const urgent = (log: Log, records: Buffer, origin: AppendOrigin = 'client', leaderEpoch = 0) =>
-    new Promise<AppendInfo>((appended, refused) =>
-      log.startAppend(records, { leaderEpoch, origin }, { appended, refused, isUrgent: true }),
-    );
-
-  it('overtakes batches that wait for a worker and the work behind them, which keep their order', async () => {
+  it('overtakes batches that wait for a worker and those behind them, which keep their order', async () => {
     const { log, executor } = await bench();
     const others = [append(log, large('a')), log.settled(), log.deleteOldSegments(), append(log, batch(['b']))];
     await turns();
@@ -274,10 +356,8 @@ describe('an urgent append', () => {
 
   it('overtakes a batch whose need for a worker is found only when it is validated', async () => {
     const { log, executor, clock } = await bench({ compressionType: 'producer' });
-    const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('1000') }];
-    const delayed = buildBatch([{ timestamp: NOW, key: null, value: Buffer.alloc(LARGE_BYTES), headers }]);
     const listener = { scheduled() {}, appended() {}, refused() {} };
-    log.startAppend(delayed, { leaderEpoch: 0, origin: 'client' }, listener);
+    log.startAppend(delayed(), { leaderEpoch: 0, origin: 'client' }, listener);
     const last = append(log, batch(['a']));
     void urgent(log, batch(['b']));
     await turns();

@@ -12,6 +12,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
+import type { Task } from '../work-queue.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
@@ -19,6 +20,7 @@ import type { MirrorLimits } from './mirror-limits.ts';
 import type { Preparation } from './preparation.ts';
 import { checkInPlace, prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
+import { WaitingAppends } from './waiting-appends.ts';
 
 export type AppendOrigin = 'client' | 'coordinator' | 'raft';
 
@@ -43,8 +45,8 @@ export interface AppendListener {
    */
   readonly client?: string;
   /**
-   * Whether the append may overtake others that wait for a preparation. This is for the broker's own writes, which hold
-   * connections and permits that all users share. They must not depend on each other's order (ADR 0151).
+   * Whether a client append may overtake others that wait for a preparation. This is for the broker's own writes, which
+   * hold connections and permits that all users share. They must not depend on each other's order (ADR 0151).
    */
   readonly isUrgent?: boolean;
   /** See `PrepareRules`. */
@@ -85,19 +87,8 @@ export interface PendingAppend {
   /** Work that must finish before the append is staged; `undefined` if the batches need none. */
   preparation: Preparation | undefined;
   readonly listener: AppendListener;
-  /** See `rejectOvertaken`. */
+  /** See `Appender.#rejectOvertaken`. */
   isOvertaken: boolean;
-}
-
-/**
- * Marks for rejection the waiting batches of producers whose markers are written ahead of them. Such a batch was
- * admitted to the transaction that now ends, and could otherwise pass the checks as a part of the next one. If its
- * producer still wants it, the retry is verified again.
- */
-export function rejectOvertaken(urgent: readonly PendingAppend[], waiting: readonly PendingAppend[]): void {
-  const ending = new Set(urgent.filter(({ source }) => source.origin === 'coordinator').map(producerIdOf));
-  if (ending.size === 0) return;
-  for (const each of waiting) each.isOvertaken ||= each.source.origin === 'client' && ending.has(producerIdOf(each));
 }
 
 function producerIdOf({ records }: PendingAppend): bigint | undefined {
@@ -124,13 +115,13 @@ const MAX_WRITE_BYTES = 1024 ** 2;
 const MAX_CACHED_OFFSETS = 2 ** 18;
 
 export class Appender {
+  readonly waiting: WaitingAppends<PendingAppend>;
   readonly #log: LogState;
   readonly #clock: Clock;
   readonly #writes: DiskWrites;
   readonly #diskSpace: DiskSpace | undefined;
   readonly #mirrorLimits: MirrorLimits | undefined;
   readonly #prepareLate: PrepareLate;
-  readonly #putBack: (appends: readonly PendingAppend[]) => void;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -143,9 +134,13 @@ export class Appender {
     diskSpace: DiskSpace | undefined,
     mirrorLimits: MirrorLimits | undefined,
     prepareLate: PrepareLate,
-    putBack: (appends: readonly PendingAppend[]) => void,
+    enqueue: (task: Task) => void,
   ) {
-    this.#putBack = putBack;
+    this.waiting = new WaitingAppends({
+      appendAll: (appends) => this.appendAll(appends),
+      isObsolete: (append) => log.life !== 'open' || this.#isFenced(append),
+      enqueue,
+    });
     this.#prepareLate = prepareLate;
     this.#mirrorLimits = mirrorLimits;
     this.#log = log;
@@ -167,13 +162,13 @@ export class Appender {
   }
 
   /** Whether the leader epoch has changed since the append was queued. */
-  isFenced({ source }: PendingAppend): boolean {
+  #isFenced({ source }: PendingAppend): boolean {
     return source.leaderEpoch < this.#leaderEpoch;
   }
 
   /**
-   * Stages and writes pending appends. If one turns out to need preparation, it goes back to the queue with those after
-   * it. Returns undefined if it completed synchronously.
+   * Stages and writes pending appends. Client appends that have to wait for a preparation move to `waiting`.
+   * Returns undefined if it completed synchronously.
    */
   appendAll(appends: PendingAppend[]): Promise<void> | undefined {
     let from = 0;
@@ -182,6 +177,12 @@ export class Appender {
     const nowMs = this.#clock.now();
     while (from < appends.length) {
       const pending = appends[from]!;
+      if (pending.source.origin === 'client' && this.waiting.hold(pending)) {
+        // A log can fail or be abandoned outside its queue. The listener is added only once.
+        this.#log.closeSignal.addEventListener('abort', this.waiting.wake);
+        from++;
+        continue;
+      }
       if (this.#log.life !== 'open') {
         this.#refuse(pending, this.#log.refusal());
         from++;
@@ -196,9 +197,10 @@ export class Appender {
         return this.#write(staged, stagedBytes)?.then(() => this.#rollFor(rest)) ?? this.#rollFor(rest);
       }
       if (result === 'wait') {
-        this.#putBack(appends.slice(from));
-        // An executor without threads has already done the work, in this turn.
-        return Promise.all([this.#write(staged, stagedBytes), nextTurn(this.#clock)]).then(() => {});
+        // A client's batch has only now turned out to need preparation, and an executor without threads has already
+        // done that work in this turn. A coordinator relies on the order of its appends and tasks, so the queue waits.
+        const pause = pending.source.origin === 'client' ? nextTurn(this.#clock) : pending.preparation?.done;
+        return Promise.all([this.#write(staged, stagedBytes), pause]).then(() => this.appendAll(appends.slice(from)));
       }
       from++;
       if (result === undefined) continue;
@@ -235,7 +237,7 @@ export class Appender {
 
   /** Rejects an append if the leader epoch changed while it was queued. */
   #checkEpoch(pending: PendingAppend): void {
-    if (!this.isFenced(pending)) return;
+    if (!this.#isFenced(pending)) return;
     const { leaderEpoch } = pending.source;
     const current = this.#leaderEpoch;
     throw new KafkaError(
@@ -258,6 +260,7 @@ export class Appender {
     if (pending.isOvertaken) {
       throw new KafkaError('REQUEST_TIMED_OUT', `the producer's transaction ended in ${name} while the batch waited`);
     }
+    if (pending.preparation?.done !== undefined) return 'wait';
     const sent = validateForLeader(pending.records, origin, config, name);
     const rules = { origin, config, nowMs, name };
     let { records } = pending;
@@ -305,6 +308,7 @@ export class Appender {
       this.#book(batch, leader.transactionVersion);
     }
     this.#log.stageUntil(nextOffset);
+    if (origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
     return {
       pending,
       info: {
@@ -316,6 +320,16 @@ export class Appender {
       },
       bytes: records,
     };
+  }
+
+  /**
+   * Marks for rejection the waiting batches of a producer whose marker is written ahead of them. Such a batch was
+   * admitted to the transaction that now ends, and could otherwise pass the checks as a part of the next one. If its
+   * producer still wants it, the retry is verified again.
+   */
+  #rejectOvertaken(marker: PendingAppend): void {
+    const producerId = producerIdOf(marker);
+    for (const each of this.waiting) each.isOvertaken ||= producerIdOf(each) === producerId;
   }
 
   #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | 'roll' {
@@ -482,7 +496,8 @@ export class Appender {
     for (const { pending } of staged) this.#refuse(pending, failure);
   }
 
-  #refuse({ listener }: PendingAppend, failure: unknown): void {
+  #refuse({ listener, preparation }: PendingAppend, failure: unknown): void {
+    preparation?.abort(failure);
     try {
       listener.refused(failure);
     } catch (error) {

@@ -1,7 +1,7 @@
 /**
  * Validates and, if necessary, recompresses a batch ahead of its append when that work is expensive: when the batch is
- * compressed, must be compressed, or has many records. Large batches go to a worker thread while the append waits in
- * the log's queue. The append itself still validates the header and checksum (ADR 0008).
+ * compressed, must be compressed, or has many records. Large batches go to a worker thread while the append waits (see
+ * `WaitingAppends`). The append itself still validates the header and checksum (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
@@ -64,8 +64,6 @@ export interface PreparationOptions {
   readonly executor: Executor;
   /** Small batches go to the executor too once this is spent. */
   readonly budget: TurnBudget;
-  /** Returns a signal that is aborted when the log closes. */
-  readonly signal: () => AbortSignal;
   /** See `AppendListener`. */
   readonly sender?: {
     readonly client?: string;
@@ -82,6 +80,7 @@ export class Preparation {
   readonly #sent: Buffer;
   #records: Buffer | undefined;
   #failure: unknown;
+  #job: AbortController | undefined;
 
   /**
    * Starts preparing the batches. Returns `undefined` if they are invalid, or if they are cheap enough to prepare
@@ -105,11 +104,7 @@ export class Preparation {
     return new Preparation(limited, placed === 'here', options);
   }
 
-  private constructor(
-    input: PreparationInput,
-    isSmall: boolean,
-    { executor, budget, signal: getSignal, sender }: PreparationOptions,
-  ) {
+  private constructor(input: PreparationInput, isSmall: boolean, { executor, budget, sender }: PreparationOptions) {
     this.#config = input.config;
     this.#budget = budget;
     this.#sent = bufferOf(input.records);
@@ -134,14 +129,21 @@ export class Preparation {
       this.#failure = error;
       return;
     }
-    const signal = getSignal();
+    this.#job = new AbortController();
+    const { signal } = this.#job;
     this.done = runElsewhere(preparation, input, executor, signal, sender?.client)
       .then(keep, (error) => {
         if (!signal.aborted) this.#failure = failureOf(error, input.name);
       })
       .then(() => {
         this.done = undefined;
+        this.#job = undefined;
       });
+  }
+
+  /** Cancels the job, if there is one, because the append has been rejected. */
+  abort(reason: unknown): void {
+    this.#job?.abort(reason);
   }
 
   /**

@@ -184,7 +184,7 @@ export class FutureLogs {
     if (current === undefined || held === undefined) {
       throw new KafkaError('REPLICA_NOT_AVAILABLE', `${name} is not being moved`);
     }
-    await current.log.handOver(async () => {
+    const replace = async (): Promise<Log> => {
       await catchUp();
       const { log, home } = held;
       await log.inheritDiscarded(current.log);
@@ -196,12 +196,14 @@ export class FutureLogs {
         await this.#assignBack(current, assign);
         throw error;
       }
+      return log;
+    };
+    await current.log.handOver(replace, (log) => {
       // Copy the current log's state to the future log again. Config changes and DeleteRecords requests bypass the
       // log's queue, so they may have changed that state during the swap.
       copyState(current.log, log);
       log.inheritVerifications(current.log);
       onSwapped(log);
-      return log;
     });
     const leaving = this.#discard(current).finally(() => this.#leaving.delete(name));
     this.#leaving.set(name, leaving);

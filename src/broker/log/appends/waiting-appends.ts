@@ -1,0 +1,81 @@
+/**
+ * Client appends that were not prepared yet when their turn came. They wait outside the log's work queue, so only later
+ * client appends wait for them. They are checked against the log's state when they resume (ADR 0151).
+ */
+import { Ring } from '../../../common/collections/ring.ts';
+import type { Task } from '../work-queue.ts';
+
+interface Append {
+  /** See `Preparation.done`. */
+  readonly preparation: { readonly done: Promise<void> | undefined } | undefined;
+  readonly listener: { readonly isUrgent?: boolean };
+}
+
+export interface WaitingAppendsOptions<A> {
+  /** Appends the given items, each of which it must pass to `hold` again. */
+  readonly appendAll: (appends: A[]) => Promise<void> | undefined;
+  /** Whether an append will be rejected whatever its preparation yields. Call `wake` when this changes. */
+  readonly isObsolete: (append: A) => boolean;
+  /** Adds a task to the log's work queue. */
+  readonly enqueue: (task: Task) => void;
+}
+
+export class WaitingAppends<A extends Append> {
+  readonly #options: WaitingAppendsOptions<A>;
+  /** In arrival order. All of them are older than the appends in the work queue. */
+  readonly #line = new Ring<A>();
+  /** These wait only for their own preparation. */
+  #urgent: A[] = [];
+  /** Set while appends resume. Collects those that must wait again, which return to the front of the line. */
+  #returning: A[] | undefined;
+  #isQueued = false;
+
+  constructor(options: WaitingAppendsOptions<A>) {
+    this.#options = options;
+  }
+
+  /** Call this at an append's turn in the work queue. Returns true if it has to wait, and keeps it until then. */
+  hold(append: A): boolean {
+    const line = this.#returning ?? this.#line;
+    if (this.#isReady(append) && (line.length === 0 || append.listener.isUrgent === true)) return false;
+    (append.listener.isUrgent === true ? this.#urgent : line).push(append);
+    void append.preparation?.done?.then(this.wake);
+    return true;
+  }
+
+  /** Queues a task that resumes the appends that no longer have to wait by then. */
+  readonly wake = (): void => {
+    if (this.#isQueued || this.#line.length + this.#urgent.length + (this.#returning?.length ?? 0) === 0) return;
+    this.#isQueued = true;
+    this.#options.enqueue(() => this.#resume());
+  };
+
+  *[Symbol.iterator](): Generator<A> {
+    yield* this.#urgent;
+    for (let at = 0; at < this.#line.length; at++) yield this.#line.at(at)!;
+    yield* this.#returning ?? [];
+  }
+
+  /** Removes and returns all appends. Call this only from a task of the work queue. */
+  takeAll(): A[] {
+    const all = [...this];
+    this.#urgent = [];
+    this.#line.clear();
+    return all;
+  }
+
+  async #resume(): Promise<void> {
+    this.#isQueued = false;
+    const ready = this.#urgent.filter((each) => this.#isReady(each));
+    this.#urgent = this.#urgent.filter((each) => !this.#isReady(each));
+    while (this.#line.length > 0 && this.#isReady(this.#line.at(0)!)) ready.push(this.#line.shift()!);
+    this.#returning = [];
+    await this.#options.appendAll(ready);
+    for (const append of this.#returning.reverse()) this.#line.unshift(append);
+    this.#returning = undefined;
+  }
+
+  #isReady(append: A): boolean {
+    return append.preparation?.done === undefined || this.#options.isObsolete(append);
+  }
+}
