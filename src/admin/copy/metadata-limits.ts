@@ -41,7 +41,18 @@ export const NOTHING: Size = { entries: 0, chars: 0 };
  * copies can stay when a source stops listing their originals.
  */
 export class CopyTotal {
-  readonly #bytes = new Map<Kind, number>();
+  #bytes = new Map<Kind, number>();
+
+  /** Takes back the charges of `check` if it rejects. It must not write anything, or run concurrently with other charges. */
+  async allOrNothing(check: () => Promise<unknown>): Promise<void> {
+    const before = new Map(this.#bytes);
+    try {
+      await check();
+    } catch (failure) {
+      this.#bytes = before;
+      throw failure;
+    }
+  }
 
   /** Returns whether the kind may have this size, and if so, records it. */
   admits(kind: Kind, { entries, chars }: Size): boolean {

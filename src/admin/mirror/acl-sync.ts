@@ -119,22 +119,24 @@ export class AclSync {
         ? 'start the mirror without --all-acls, or with --no-acls'
         : 'a wildcard or prefixed ACL counts for each resource that it matches, so start the mirror with --all-acls or --no-acls';
     const budget = new CopyBudget(this.#total, 'ACLs', advice);
-    budget.charge(this.#copied);
-    let [comparisons, yieldedAt] = [0, 0];
-    for (const acl of acls) {
-      if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
-        yieldedAt = comparisons;
-        await nextTurn(this.#source.ports.clock);
+    await this.#total.allOrNothing(async () => {
+      budget.charge(this.#copied);
+      let [comparisons, yieldedAt] = [0, 0];
+      for (const acl of acls) {
+        if (comparisons - yieldedAt > COMPARISONS_PER_TURN) {
+          yieldedAt = comparisons;
+          await nextTurn(this.#source.ports.clock);
+        }
+        for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) {
+          budget.charge(aclSize(copy));
+          if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
+          else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
+        }
+        if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
+        if (comparisons > MAX_COMPARISONS)
+          throw new KafkaError('POLICY_VIOLATION', `the source has too many ACLs to compare; ${advice}`);
       }
-      for (const copy of this.#scope === 'all' ? [acl] : narrow(acl, names)) {
-        budget.charge(aclSize(copy));
-        if (this.#scope === 'all' || mayCopy(copy)) copies.push(copy);
-        else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
-      }
-      if (this.#scope !== 'all' && isPattern(acl)) comparisons += names.size;
-      if (comparisons > MAX_COMPARISONS)
-        throw new KafkaError('POLICY_VIOLATION', `the source has too many ACLs to compare; ${advice}`);
-    }
+    });
     this.#copied = budget.used;
     const keys = await mapInSlices(this.#source, copies, aclKey);
     const kept = new Set(keys);
@@ -150,7 +152,7 @@ export class AclSync {
     await revoke(AclPermission.ALLOW);
     const missing = copies.filter((_, at) => !existing.has(keys[at]!));
     const denies = revoked.map(({ acl }) => acl).filter(({ permissionType }) => permissionType === AclPermission.DENY);
-    if (missing.length > 0) await this.#checkOverlap(resourceType, denies);
+    if (missing.length > 0) await this.#total.allOrNothing(() => this.#checkOverlap(resourceType, denies));
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
     await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
     await addAcls(this.#destination, missing);

@@ -122,8 +122,10 @@ export class MetadataSync {
       await readTopics(source, matches, [], { withDefaults: true }),
       result,
     );
-    this.#checkPartitionCount(topics);
-    await this.#checkConfigLimit(topics);
+    await this.#total.allOrNothing(async () => {
+      this.#checkPartitionCount(topics);
+      await this.#checkConfigLimit(topics);
+    });
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
     await this.#ledger.add([]);
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.

@@ -226,6 +226,20 @@ it("a mirror counts the metadata of its source's offsets", async () => {
   expect(await problems()).toMatch(/too many group offsets.* fewer topics/);
 });
 
+it('a refused sync leaves room for later ones', async () => {
+  const { world, old, fresh, problems } = await start();
+  await world.mirror(old, fresh);
+  await world.run(6000);
+  const admits = vi.spyOn(CopyTotal.prototype, 'admits');
+  const topics = [
+    { name: 'new', topicId: '', partitions: 19_000, configs: { 'retention.ms': '1'.padStart(10_000_001, '0') } },
+  ];
+  vi.spyOn(topicCopies, 'readTopics').mockResolvedValue(topics);
+  await world.run(6000);
+  expect(await problems()).toMatch(/too many topic configs/);
+  expect(Object(admits.mock.contexts[0]).admits('ACLs', { entries: 100_000, chars: 0 })).toBe(true);
+});
+
 it('the configs of groups that the source no longer lists still count', async () => {
   const { world, old, fresh, problems } = await start();
   const addQueue = async (group: string) => {
