@@ -13,6 +13,9 @@ import { errorOf } from './errors.ts';
  */
 const LIST_OFFSETS_VERSION = 9;
 
+/** Each error needs a stack trace, so further partitions without a leader share one error of each kind. */
+const MAX_OWN_ERRORS = 100;
+
 /**
  * Whether to read messages of open and aborted transactions.
  * @example const isolation: Isolation = 'read_committed';
@@ -128,16 +131,24 @@ export async function groupByLeader<T extends TopicPartition>(
   const leaders = await cluster.leadersOf(partitions);
   const byLeader = new Map<number, T[]>();
   const leaderless = new Map<T, KafkaError>();
+  const shared = new Map<ErrorName, KafkaError>();
   for (const [at, each] of partitions.entries()) {
     const leader = leaders[at];
-    if (leader === undefined) {
-      const why = `there is no partition ${partitionName(each)}`;
-      leaderless.set(each, new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why));
-    } else if (leader < 0) {
-      const why = `${partitionName(each)} has no leader at the moment`;
-      leaderless.set(each, new KafkaError('LEADER_NOT_AVAILABLE', why));
-    } else {
+    if (leader !== undefined && leader >= 0) {
       getOrInsert(byLeader, leader, () => []).push(each);
+      continue;
+    }
+    const error = leader === undefined ? 'UNKNOWN_TOPIC_OR_PARTITION' : 'LEADER_NOT_AVAILABLE';
+    if (leaderless.size < MAX_OWN_ERRORS) {
+      const name = partitionName(each);
+      const why = leader === undefined ? `there is no partition ${name}` : `${name} has no leader at the moment`;
+      leaderless.set(each, new KafkaError(error, why));
+    } else {
+      const why = `more than ${MAX_OWN_ERRORS} partitions do not exist or have no leader`;
+      leaderless.set(
+        each,
+        getOrInsert(shared, error, () => new KafkaError(error, why)),
+      );
     }
   }
   return { byLeader, leaderless };

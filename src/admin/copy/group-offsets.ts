@@ -59,13 +59,17 @@ const OFFSET_OVERHEAD_BYTES = 100;
  * Returns the committed offsets for these topics from every group that the user is authorized to describe. Offsets in
  * pending transactions are ignored. `warn` receives a sentence for each share group whose ID is too long to describe.
  * `onHidden` receives each group that the user can list, but not describe.
+ * @param selected the topics. If it maps them to their numbers of partitions, offsets in other partitions are ignored.
  */
 export async function readGroupOffsets(
   cluster: Cluster,
-  topics: ReadonlySet<string>,
+  selected: ReadonlySet<string> | ReadonlyMap<string, number>,
   warn?: (sentence: string) => void,
   onHidden?: (group: string) => void,
 ): Promise<GroupOffset[]> {
+  const topics = new Set(selected.keys());
+  const isSelected = ({ topic, partition }: TopicPartition): boolean =>
+    'get' in selected ? partition >= 0 && partition < (selected.get(topic) ?? 0) : selected.has(topic);
   // Remove duplicates, because two brokers may list the same group while its coordinator is moving.
   const types = new Map((await listGroups(cluster)).map(({ groupId, type }) => [groupId, type]));
   const found: GroupOffset[] = [];
@@ -73,12 +77,12 @@ export async function readGroupOffsets(
     const isShareGroup = type === 'share';
     try {
       const offsets = isShareGroup
-        ? await queuePositions(cluster, group, topics)
+        ? await queuePositions(cluster, group, topics, isSelected)
         : (await committedOffsets(cluster, group, null, { isStable: false })).values();
       for (const each of offsets) {
         const { topic, partition, offset, metadata } = each;
         const states = 'states' in each && each.states.length > 0 ? { states: each.states } : {};
-        if (offset !== null && topics.has(topic)) {
+        if (offset !== null && isSelected(each)) {
           found.push({ group, topic, partition, offset, metadata, isShareGroup, ...states });
         }
       }
@@ -100,9 +104,14 @@ export async function readGroupOffsets(
  * Reads the positions of a share group from the partition leaders. The coordinator's start offset trails them by one
  * acknowledgement, which never comes if the queue is idle.
  */
-async function queuePositions(cluster: Cluster, group: string, topics: ReadonlySet<string>) {
+async function queuePositions(
+  cluster: Cluster,
+  group: string,
+  topics: ReadonlySet<string>,
+  isSelected: (partition: TopicPartition) => boolean,
+) {
   const read = async () =>
-    (await shareOffsets(cluster, group, topics)).filter(({ topic, offset }) => offset !== null && topics.has(topic));
+    (await shareOffsets(cluster, group, topics, isSelected)).filter(({ offset }) => offset !== null);
   const [partitions, led] = await cluster.retrying(async () => {
     const stored = await read();
     return [stored, await deliveriesOf(cluster, group, stored, { asksStates: true })] as const;

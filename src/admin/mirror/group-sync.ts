@@ -57,14 +57,13 @@ interface GroupSync {
  */
 export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
-  const listed = await readGroupOffsets(source, new Set(topics.keys()), (sentence) => notes.push(sentence));
-  const offsets = listed.filter(({ topic, partition }) => partition >= 0 && partition < topics.get(topic)!);
+  const offsets = await readGroupOffsets(source, topics, (sentence) => notes.push(sentence));
   const budget = new CopyBudget(
     sync.total,
     'group offsets',
     'mirror fewer topics, or delete large groups in the source',
   );
-  await mapInSlices(source, offsets, (each) => budget.charge(offsetSize(each)));
+  await sync.total.allOrNothing(() => mapInSlices(source, offsets, (each) => budget.charge(offsetSize(each))));
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
@@ -222,7 +221,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       if (changes.length > 0) changed.set(group, changes);
     });
   }
-  await checkConfigLimit(sync, changed);
+  await sync.total.allOrNothing(() => checkConfigLimit(sync, changed));
   await ledger.add(configItems(changed));
   const deleted = new Map<string, ConfigChange[]>();
   try {

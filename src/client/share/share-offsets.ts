@@ -47,21 +47,29 @@ export async function isShareGroup(cluster: Cluster, groupId: string): Promise<b
 /**
  * A share group's offsets, sorted by topic and partition.
  * @param required the topics in which a partition's error is retried and then thrown, instead of giving a null offset
+ * @param isSelected the other partitions are dropped before any work is done for them
  */
 export function shareOffsets(
   cluster: Cluster,
   groupId: string,
   required?: ReadonlySet<string>,
+  isSelected: (partition: TopicPartition) => boolean = () => true,
 ): Promise<ShareOffset[]> {
   return cluster.retrying(async () => {
     const coordinator = await cluster.coordinator(groupId);
     const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups: [{ groupId, topics: null }] });
     throwIfFailed(groups[0]!, `group ${groupId}`);
-    for (const { topicName: topic, partitions } of groups[0]!.topics) {
+    const topics = groups[0]!.topics.map((each) => ({
+      ...each,
+      partitions: each.partitions.filter(({ partitionIndex }) =>
+        isSelected({ topic: each.topicName, partition: partitionIndex }),
+      ),
+    }));
+    for (const { topicName: topic, partitions } of topics) {
       for (const each of required?.has(topic) ? partitions : [])
         throwIfFailed(each, `group ${groupId} in ${partitionName({ topic, partition: each.partitionIndex })}`);
     }
-    return offsetsIn(groups[0]!);
+    return offsetsIn({ ...groups[0]!, topics });
   });
 }
 
