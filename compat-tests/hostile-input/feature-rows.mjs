@@ -4,7 +4,7 @@
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -355,10 +355,14 @@ export function featureRows(corpus) {
     ),
     ...Object.entries(corpus.SOURCES).map(([name, make]) =>
       row(`mirror source: ${name}`, 'handled', (target) => async (user) => {
-        const { problem, ...content } = make();
+        const { problem, properties = '', ...content } = make();
         const source = await corpus.startSource(content);
+        const directory = mkdtempSync(join(tmpdir(), 'samsa-hostile-'));
         try {
-          const started = await samsa(target, user, 'mirror', 'start', 'm', '--from', source.address, '--no-check');
+          const file = join(directory, 'client.properties');
+          writeFileSync(file, properties);
+          const from = ['--from', source.address, '--from-config', file];
+          const started = await samsa(target, user, 'mirror', 'start', 'm', ...from, '--no-check');
           if (!started.includes('started mirror')) return ['refused'];
           const isHandled = async () => {
             if (problem !== null) return problem.test(await samsa(target, user, 'mirror', 'status', 'm', '--json'));
@@ -370,6 +374,7 @@ export function featureRows(corpus) {
           return ['handled'];
         } finally {
           source.close();
+          rmSync(directory, { recursive: true, force: true });
         }
       }),
     ),

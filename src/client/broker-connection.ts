@@ -10,13 +10,13 @@ import type { Scheduler } from '../common/async/scheduler.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { ClientSocket, ConnectionError, type ReceivingMemory } from '../common/net/client-socket.ts';
 import type { Clock } from '../common/platform/clock.ts';
-import type { Network } from '../common/platform/network/network.ts';
+import type { Network, Pace } from '../common/platform/network/network.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { Random } from '../common/platform/random.ts';
 import type { Excerpt } from '../common/records/excerpt.ts';
 import type { UnpackingTurn } from '../common/records/unpacker.ts';
 import type { Address, ClientConfig, SaslCredentials } from './client-config.ts';
-import { ScramClient } from './scram-client.ts';
+import { type SaltPassword, ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
 
 const NEWEST_API_VERSIONS = 5;
@@ -69,6 +69,10 @@ export interface ClientPorts {
 export interface ResponseGuard {
   /** See `ClientSocketOptions.onBuffered`. */
   buffered(bytes: number): boolean;
+  /** Runs the CPU work of connecting and of TLS. */
+  readonly pace: Pace;
+  /** Hashes a SCRAM password off the event loop. */
+  readonly saltPassword: SaltPassword;
   /** Replaces `decodeResponse`. */
   decode<Res extends Message>(response: Res, version: number, frame: Buffer, request: object): Promise<Decoded<Res>>;
 }
@@ -145,16 +149,20 @@ export class BrokerConnection {
     { clock, random, network = nodeNetwork, memory, guard, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
-    const socket = await ClientSocket.connect({
-      ...address,
-      tls,
-      clock,
-      network,
-      connectTimeoutMs,
-      maxFrameBytes: maxResponseBytes,
-      memory,
-      onBuffered: guard?.buffered.bind(guard),
-    });
+    const pace = guard?.pace.bind(guard);
+    const connect = () =>
+      ClientSocket.connect({
+        ...address,
+        tls,
+        clock,
+        network,
+        connectTimeoutMs,
+        maxFrameBytes: maxResponseBytes,
+        memory,
+        onBuffered: guard?.buffered.bind(guard),
+        pace,
+      });
+    const socket = await (pace?.(connect) ?? connect());
     const connection = new BrokerConnection(address, socket, config, { clock, random, guard });
     try {
       await connection.#learnVersions();
@@ -330,7 +338,8 @@ export class BrokerConnection {
       const scram = new ScramClient(mechanism, sasl.username, sasl.password, nonce, sasl.tokenAuth);
       try {
         const serverFirst = await this.#saslStep(scram.first());
-        scram.verify(await this.#saslStep(scram.final(serverFirst)));
+        const clientFinal = await scram.final(serverFirst, this.#guard?.saltPassword.bind(this.#guard));
+        scram.verify(await this.#saslStep(clientFinal));
       } catch (cause) {
         if (cause instanceof KafkaError || !(cause instanceof Error)) throw cause;
         throw new KafkaError('SASL_AUTHENTICATION_FAILED', `SASL ${mechanism}: ${cause.message}`, { cause });

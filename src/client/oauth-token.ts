@@ -21,6 +21,8 @@ const TIMEOUT_MS = 10_000;
  * (`sasl.login.refresh.window.factor`).
  */
 const REFRESH_FACTOR = 0.8;
+/** Every connection sends its own copy of the token. */
+const MAX_TOKEN_CHARS = 65_536;
 const JWT_BEARER = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 const CLIENT_ASSERTION = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
 
@@ -92,6 +94,8 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const tls = await identityProviderTls(url, source);
   const token = tokenIn(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   if (typeof token !== 'string') throw new Error('the response from the token endpoint has no access_token');
+  if (token.length > MAX_TOKEN_CHARS)
+    throw new Error(`the token has ${token.length} characters, which exceeds the limit of ${MAX_TOKEN_CHARS}`);
   return token;
 }
 

@@ -1,4 +1,7 @@
 /** A mirror's source is untrusted input. The `hostile-input` suite measures the same attacks against a broker process. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../src/index.ts';
 import { SOURCES, startSource } from '../fuzz/corpus/sources.ts';
@@ -11,7 +14,7 @@ import { samsa } from './mirror-support.ts';
 const names = Object.keys(SOURCES).filter((name) => name !== 'schemas that are slow to compare');
 
 test.each(names)('a mirror reports or copies a source with %s', async (name) => {
-  const { problem, ...content } = SOURCES[name]!();
+  const { problem, properties = '', ...content } = SOURCES[name]!();
   const source = await startSource(content);
   onTestFinished(source.close);
   const broker = await startBroker({
@@ -21,7 +24,11 @@ test.each(names)('a mirror reports or copies a source with %s', async (name) => 
     },
   });
   onTestFinished(() => broker.close());
-  await samsa(broker.port, `samsa mirror start m --from ${source.address} --no-check`);
+  const directory = await mkdtemp(join(tmpdir(), 'samsa-mirror-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, 'client.properties');
+  await writeFile(file, properties);
+  await samsa(broker.port, `samsa mirror start m --from ${source.address} --from-config ${file} --no-check`);
   const endOffset = async () => {
     const topics = [{ name: 'data', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
     return (await broker.client.request(api.listOffsets, 7, { topics })).topics[0]!.partitions[0]!.offset;

@@ -9,18 +9,18 @@ describe('SCRAM client', () => {
     'c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=';
   const SERVER_FINAL = 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=';
 
-  test('produces the client messages from the RFC 7677 example', () => {
+  test('produces the client messages from the RFC 7677 example', async () => {
     const client = new ScramClient('SCRAM-SHA-256', 'user', 'pencil', NONCE);
     expect(client.first()).toBe(`n,,n=user,r=${NONCE}`);
-    expect(client.final(SERVER_FIRST)).toBe(FINAL);
+    expect(await client.final(SERVER_FIRST)).toBe(FINAL);
     expect(() => client.verify(SERVER_FINAL)).not.toThrow();
   });
 
-  test('rejects a server that does not know the password or returns the wrong nonce', () => {
+  test('rejects a server that does not know the password or returns the wrong nonce', async () => {
     const client = new ScramClient('SCRAM-SHA-256', 'user', 'pencil', NONCE);
-    expect(() => client.final(SERVER_FIRST.replace('r=rOpr', 'r=other'))).toThrow('nonce');
-    expect(() => client.final(SERVER_FIRST.replace('i=4096', 'i=1000000'))).toThrow('iteration count');
-    client.final(SERVER_FIRST);
+    await expect(client.final(SERVER_FIRST.replace('r=rOpr', 'r=other'))).rejects.toThrow('nonce');
+    await expect(client.final(SERVER_FIRST.replace('i=4096', 'i=1000000'))).rejects.toThrow('iteration count');
+    await client.final(SERVER_FIRST);
     expect(() => client.verify(SERVER_FINAL.replace('v=6', 'v=7'))).toThrow('invalid SCRAM server signature');
     expect(() => client.verify('e=other-error')).toThrow('rejected the authentication: other-error');
   });

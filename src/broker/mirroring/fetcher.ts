@@ -79,7 +79,8 @@ export class MirrorFetcher {
   /** The IDs of the source brokers for which a fetch loop is running. */
   readonly #fetching = new Set<number>();
   readonly #closing = new AbortController();
-  readonly #permits = new Semaphore(() => MAX_CONCURRENT_FETCHES);
+  /** A response holds at least one whole batch, so several responses with very large batches may not fit together. */
+  readonly #permits = new Semaphore(() => (this.#guard.hasOverflowed ? 1 : MAX_CONCURRENT_FETCHES));
   readonly #gapWrites = new Mutex();
   readonly #segmentPauses = new Mutex();
   readonly #paceSegment = () => this.#segmentPauses.run(() => this.#pause(SEGMENT_PAUSE_MS));

@@ -4,6 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponseInSteps } from '../../../protocol/frames.ts';
+import { saltPasswordAsync } from '../../../protocol/sasl/scram.ts';
 import { fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
@@ -11,11 +12,14 @@ import { MAX_PARTITIONS } from '../../admin/copy/metadata-limits.ts';
 import type { ResponseGuard } from '../../client/broker-connection.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { TurnBudget } from '../../common/async/scheduler.ts';
 import type { MirrorPorts } from './ports.ts';
 
 const MIB = 1024 ** 2;
 /** For the responses that have not arrived completely, on all connections together. */
 const MAX_BUFFERED_BYTES = 80 * MIB;
+/** How long `hasOverflowed` stays true. */
+const OVERFLOW_MS = 60_000;
 /** What all connections may read in one event loop turn, apart from one more chunk each. */
 const MAX_TURN_BYTES = 2 * MIB;
 /** For the responses of one round, except fetched records, which have budgets of their own. */
@@ -27,19 +31,27 @@ const MAX_ROUND_GROUPS = 100_000;
 const MAX_RESPONSE_ENTRIES = 150_000;
 /** Each broker and each leader gets a connection and concurrent requests. */
 const MAX_BROKERS = 250;
-/** By field name. These are kept per connection or topic. */
+/** A source that keeps advertising new addresses could otherwise queue hashes faster than they are computed. */
+const MAX_PENDING_HASHES = 2 * MAX_BROKERS;
+/** By field name. These are kept per connection or topic, or quoted in errors. */
 const MAX_LENGTHS: Readonly<Record<string, number>> = {
   brokers: MAX_BROKERS,
   apiKeys: 300,
   configs: 1000,
   states: 10_000,
+  mechanisms: 32,
 };
+/** For arrays of strings or numbers. Structs count as entries instead. */
+const DEFAULT_MAX_SCALARS = 1000;
+/** For all byte fields except records. */
+const MAX_FIELD_BYTES = 4096;
 /** By field name. Names are repeated in the keys of partitions, offsets and ACLs, but values are not. */
 const MAX_CHARS: Readonly<Record<string, number>> = {
   name: 255,
   topic: 255,
   topicName: 255,
   host: 255,
+  mechanisms: 255,
   value: Number.POSITIVE_INFINITY,
   metadata: Number.POSITIVE_INFINITY,
   documentation: Number.POSITIVE_INFINITY,
@@ -52,6 +64,11 @@ export class SourceGuard implements ResponseGuard {
   readonly #ports: Pick<MirrorPorts, 'clock' | 'scheduler'>;
   /** A response is counted only once it is decoded, so they are decoded one at a time. */
   readonly #decoding = new Mutex();
+  /** One at a time, because file I/O uses the same thread pool. */
+  readonly #hashing = new Mutex();
+  readonly #turnBudget: TurnBudget;
+  #pendingHashes = 0;
+  #overflowedAtMs = Number.NEGATIVE_INFINITY;
   #bufferedBytes = 0;
   #turnBytes = 0;
   #roundBytes = 0;
@@ -62,6 +79,27 @@ export class SourceGuard implements ResponseGuard {
 
   constructor(ports: Pick<MirrorPorts, 'clock' | 'scheduler'>) {
     this.#ports = ports;
+    this.#turnBudget = new TurnBudget(ports.clock);
+  }
+
+  /** Whether the unfinished responses have recently exceeded their limit. */
+  get hasOverflowed(): boolean {
+    return this.#ports.clock.monotonic() < this.#overflowedAtMs + OVERFLOW_MS;
+  }
+
+  pace<T>(work: () => T | Promise<T>): Promise<T> {
+    return this.#turnBudget.call('source', work);
+  }
+
+  async saltPassword(...args: Parameters<typeof saltPasswordAsync>): Promise<Buffer> {
+    if (this.#pendingHashes >= MAX_PENDING_HASHES)
+      this.#refuse(`more than ${MAX_PENDING_HASHES} SCRAM challenges at once`);
+    this.#pendingHashes++;
+    try {
+      return await this.#hashing.run(() => saltPasswordAsync(...args));
+    } finally {
+      this.#pendingHashes--;
+    }
   }
 
   /**
@@ -76,8 +114,10 @@ export class SourceGuard implements ResponseGuard {
   buffered(bytes: number): boolean {
     this.#bufferedBytes += bytes;
     if (bytes <= 0) return true;
-    if (this.#bufferedBytes > MAX_BUFFERED_BYTES)
+    if (this.#bufferedBytes > MAX_BUFFERED_BYTES) {
+      this.#overflowedAtMs = this.#ports.clock.monotonic();
       this.#refuse(`more than ${MAX_BUFFERED_BYTES / MIB} MiB of unfinished responses`);
+    }
     if (this.#turnBytes === 0) {
       this.#ports.clock.nextTurn(() => {
         this.#turnBytes = 0;
@@ -100,6 +140,8 @@ export class SourceGuard implements ResponseGuard {
     return this.#decoding.run(async () => {
       if (this.#failure !== undefined) throw this.#failure;
       const slices = this.#ports.scheduler.slices().begin();
+      // Callers process metadata in one step, so responses that arrive together each get a turn of their own.
+      if (isMetadata) await slices.pause();
       const body = await slices.run(decodeResponseInSteps(response, version, frame));
       // A request that names no partitions asks for all of them.
       const maxPartitions = partitionsIn(request) || MAX_RESPONSE_ENTRIES;
@@ -136,16 +178,29 @@ export class SourceGuard implements ResponseGuard {
     for (const [field, value] of Object.entries(struct)) {
       if (typeof value === 'string') {
         if (field === 'errorMessage') Object.assign(struct, { errorMessage: value.slice(0, MAX_ERROR_CHARS) });
-        else if (value.length > (MAX_CHARS[field] ?? DEFAULT_MAX_CHARS))
-          this.#refuse(`a ${field} with ${value.length} characters`);
+        else this.#checkScalar(field, value);
       } else if (Array.isArray(value)) {
-        if (value.length > (MAX_LENGTHS[field] ?? value.length)) this.#refuse(`${value.length} ${field}`);
-        if (typeof value[0] === 'object') for (const each of value) yield* this.#check(each, field, path);
-      } else if (value !== null && typeof value === 'object' && !ArrayBuffer.isView(value)) {
+        const hasStructs = isStruct(value[0]);
+        if (value.length > (MAX_LENGTHS[field] ?? (hasStructs ? value.length : DEFAULT_MAX_SCALARS)))
+          this.#refuse(`${value.length} ${field}`);
+        for (const each of value) {
+          if (hasStructs) yield* this.#check(each, field, path);
+          else this.#checkScalar(field, each);
+        }
+      } else if (isStruct(value)) {
         yield* this.#check(value, field, path);
+      } else {
+        this.#checkScalar(field, value);
       }
     }
     yield [inField, path];
+  }
+
+  #checkScalar(field: string, value: unknown): void {
+    if (typeof value === 'string' && value.length > (MAX_CHARS[field] ?? DEFAULT_MAX_CHARS))
+      this.#refuse(`a ${field} with ${value.length} characters`);
+    if (ArrayBuffer.isView(value) && field !== 'records' && value.byteLength > MAX_FIELD_BYTES)
+      this.#refuse(`a field ${field} with ${value.byteLength} bytes`);
   }
 
   /** The client caches leaders across responses, in arrays by partition index. */
@@ -168,6 +223,10 @@ export class SourceGuard implements ResponseGuard {
     this.#failure ??= new KafkaError('POLICY_VIOLATION', `the source has sent ${what}`);
     throw this.#failure;
   }
+}
+
+function isStruct(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
 }
 
 /** The number of partitions that a request names. */

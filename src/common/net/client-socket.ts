@@ -1,7 +1,7 @@
 /** The client's end of a connection: sends and receives frames over TCP or TLS. */
 import { type FrameMemory, FrameSplitter, SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
 import type { Clock } from '../platform/clock.ts';
-import type { ClientTls, Network, Receiver, Socket } from '../platform/network/network.ts';
+import type { ClientTls, Network, Pace, Receiver, Socket } from '../platform/network/network.ts';
 import { hostAndPort } from './address.ts';
 
 /**
@@ -34,6 +34,8 @@ export interface ClientSocketOptions {
    * until the next event loop turn, or throw to close the connection.
    */
   readonly onBuffered?: ((bytes: number) => boolean) | undefined;
+  /** See `ConnectOptions.pace`. */
+  readonly pace?: Pace | undefined;
 }
 
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
@@ -71,6 +73,8 @@ export class ConnectionError extends Error {
 
 const MAX_RECEIVED_BYTES = 16;
 const READ_BYTES = 512 * 1024;
+/** How far a chunk is split beyond the current response before the frames are matched with requests. */
+const LOOKAHEAD_BYTES = 1024;
 const NO_BYTES = Buffer.alloc(0);
 
 interface Waiting {
@@ -107,14 +111,14 @@ export class ClientSocket implements Receiver {
     this.#peer = peer;
     this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
     this.#readBuffer = memory?.readBuffer ?? NO_BYTES;
-    socket.on('data', (bytes: Buffer) => this.received(bytes.length, bytes));
+    socket.on('data', (bytes: Buffer) => this.#receivedChunk(bytes));
     socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} was lost`, { cause })));
     socket.on('close', () => this.#end(new ConnectionError(`${peer} closed the connection`)));
   }
 
   /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
-    const { host, port, tls, clock, network, connectTimeoutMs, memory } = options;
+    const { host, port, tls, clock, network, connectTimeoutMs, memory, pace } = options;
     const peer = hostAndPort(host, port);
     return new Promise((resolve, reject) => {
       const timer = clock.after(connectTimeoutMs, () => {
@@ -148,7 +152,14 @@ export class ClientSocket implements Receiver {
         readBuffer: () => client?.readBuffer() ?? memory.readBuffer,
         received: (bytes: number, buffer: Buffer) => client?.received(bytes, buffer),
       };
-      const socket = network.connect({ host, port, tls, receiver }, onConnect);
+      let socket: Socket;
+      try {
+        socket = network.connect({ host, port, tls, receiver, pace }, onConnect);
+      } catch (failure) {
+        // For example, a broker has advertised a port above 65535.
+        timer.cancel();
+        throw failure;
+      }
       socket.on('error', onError).on('close', onClose);
     });
   }
@@ -214,6 +225,15 @@ export class ClientSocket implements Receiver {
       }
       const received = Buffer.from(buffer.subarray(0, Math.min(bytes, MAX_RECEIVED_BYTES)));
       this.#end(new ConnectionError(`${this.#peer} does not speak Kafka's protocol`, { cause, received }));
+    }
+  }
+
+  /** One chunk can hold 16,000 empty frames, so stop soon after the first that was not requested. */
+  #receivedChunk(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length && this.#failure === undefined; ) {
+      const part = chunk.subarray(at, at + this.#splitter.missingBytes + LOOKAHEAD_BYTES);
+      this.received(part.length, part);
+      at += part.length;
     }
   }
 

@@ -88,8 +88,59 @@ function groupWith(groupId: string, name: string, partitions: number) {
   };
 }
 
-/** Each attack has the problem that the mirror must report, or null if it must copy everything. */
-export const SOURCES: Readonly<Record<string, () => SourceContent & { readonly problem: RegExp | null }>> = {
+interface Attack extends SourceContent {
+  /** The problem that the mirror must report, or null if it must copy everything. */
+  readonly problem: RegExp | null;
+  /** The mirror's client properties. */
+  readonly properties?: string;
+}
+
+/** A source that responds to each SASL message with `challenge`. */
+function saslSource(mechanism: string, challenge: (message: string) => string, offered?: string[]) {
+  const options = mechanism === 'OAUTHBEARER' ? 'unsecuredLoginStringClaim_sub="m"' : 'username="m" password="secret"';
+  return {
+    topics: { data: [] },
+    properties: `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=${mechanism}\nsasl.jaas.config=Login required ${options};\n`,
+    responses: {
+      SaslHandshakeRequest: () =>
+        offered ? { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: offered } : {},
+      SaslAuthenticateRequest: ({ authBytes }: { authBytes: Buffer }) => ({
+        authBytes: Buffer.from(challenge(authBytes.toString())),
+      }),
+    },
+  };
+}
+
+/** Asks for the most iterations that a client accepts, and responds to the proof with `final`. */
+export function scramSource(final: string) {
+  return saslSource('SCRAM-SHA-512', (message) =>
+    message.startsWith('n,,') ? `r=${message.split(',r=')[1]}x,s=c2FsdA==,i=65536` : final,
+  );
+}
+
+export const SOURCES: Readonly<Record<string, () => Attack>> = {
+  'an enormous SCRAM challenge': () => ({
+    ...saslSource('SCRAM-SHA-256', () => ','.repeat(MIB)),
+    problem: /authBytes with 1048576 bytes/,
+  }),
+  'an enormous SCRAM error': () => ({ ...scramSource('e='.padEnd(MIB, 'x')), problem: /authBytes with 1048576 bytes/ }),
+  'an enormous OAUTHBEARER error': () => ({
+    ...saslSource('OAUTHBEARER', () => 'x'.repeat(MIB)),
+    problem: /authBytes with 1048576 bytes/,
+  }),
+  'too many SASL mechanisms': () => ({
+    ...saslSource('PLAIN', () => '', Array(100_000).fill('X')),
+    problem: /100000 mechanisms/,
+  }),
+  'an enormous SASL mechanism': () => ({
+    ...saslSource('PLAIN', () => '', ['X'.repeat(32_000)]),
+    problem: /mechanisms with 32000 characters/,
+  }),
+  'too many replicas': () => ({
+    topics: { data: [] },
+    named: () => [{ replicaNodes: times(100_000, (id) => id) }],
+    problem: /100000 replicaNodes/,
+  }),
   'expanding schemas': () => ({
     topics: { _schemas: repeated(expandingBatch(), 300) },
     problem: /_schemas has more than 40 MiB of records after parsing/,

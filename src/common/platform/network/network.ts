@@ -44,6 +44,9 @@ export interface ClientTls {
   readonly verifiesHostName: boolean;
 }
 
+/** Runs `work` in an event loop turn that still has time for it. */
+export type Pace = <T>(work: () => T | Promise<T>) => Promise<T>;
+
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
@@ -54,6 +57,8 @@ export interface ConnectOptions {
    * bytes arrive as `data` events.
    */
   readonly receiver?: Receiver | undefined;
+  /** Set if the server is not trusted. TLS then processes the received bytes only within this function. */
+  readonly pace?: Pace | undefined;
 }
 
 export interface ListenOptions {

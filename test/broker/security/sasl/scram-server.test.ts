@@ -46,9 +46,9 @@ function say(exchange: ScramServer, message: string) {
 }
 
 /** Runs a complete SCRAM exchange between the server and Samsa's own SCRAM client. */
-function login(exchange: ScramServer, client: ScramClient) {
+async function login(exchange: ScramServer, client: ScramClient) {
   const { challenge } = say(exchange, client.first());
-  const { challenge: last, identity } = say(exchange, client.final(challenge));
+  const { challenge: last, identity } = say(exchange, await client.final(challenge));
   client.verify(last);
   return identity;
 }
@@ -73,25 +73,27 @@ describe('SCRAM server', () => {
 
   test.each(scramMechanisms.map(({ name }) => name))(
     'authenticates a %s client only if its password is correct',
-    (name) => {
+    async (name) => {
       const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
-      expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
-      expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow('the password is incorrect');
-      expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow(
+      expect((await login(begin(), new ScramClient(name, 'user', 'password', 'n')))?.principal.name).toBe('user');
+      await expect(login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).rejects.toThrow(
+        'the password is incorrect',
+      );
+      await expect(login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).rejects.toThrow(
         'credential exists for the user',
       );
     },
   );
 
-  test('authenticates the owner of an unexpired delegation token, and never confuses token IDs with usernames', () => {
+  test('authenticates the owner of an unexpired delegation token, and never confuses token IDs with usernames', async () => {
     const client = (name: string, tokenAuth: boolean) =>
       new ScramClient('SCRAM-SHA-256', name, 'password', 'n', tokenAuth);
-    expect(login(server(), client('token', true))).toEqual({
+    expect(await login(server(), client('token', true))).toEqual({
       principal: { type: 'User', name: 'alice', tokenAuthenticated: true },
       expiresAtMs: 7,
     });
-    expect(() => login(server(), client('token', false))).toThrow('credential exists for the user');
-    expect(() => login(server(), client('user', true))).toThrow('no such delegation token');
+    await expect(login(server(), client('token', false))).rejects.toThrow('credential exists for the user');
+    await expect(login(server(), client('user', true))).rejects.toThrow('no such delegation token');
   });
 
   test.each([

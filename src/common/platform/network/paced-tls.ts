@@ -1,0 +1,45 @@
+/**
+ * TLS to an untrusted server (ADR 0137). Node normally runs TLS as soon as bytes arrive, so a server could make the
+ * handshakes or key updates of all its connections fall into one event loop turn.
+ */
+import { connect } from 'node:net';
+import { Duplex } from 'node:stream';
+import type { ConnectionOptions } from 'node:tls';
+import type { Pace, Socket } from './network.ts';
+
+/** No finite-field groups: the server chooses their size, and a single key exchange cannot be paced. */
+const GROUPS = 'X25519:P-256:P-384:P-521';
+
+export function connectPacedTls(
+  host: string,
+  port: number,
+  options: ConnectionOptions,
+  pace: Pace,
+  onConnect: () => void,
+): Socket {
+  const tls = process.getBuiltinModule('node:tls');
+  // This throws for an invalid key, so it comes before the TCP connection.
+  const secureContext = tls.createSecureContext({ ...options, ciphers: `${options.ciphers}:!kDHE`, ecdhCurve: GROUPS });
+  const tcp = connect({ host, port, noDelay: true });
+  // Write errors are reported by `forward`, with their original cause.
+  const wire = new Duplex({ read: () => {}, write: (chunk, _encoding, done) => tcp.write(chunk, () => done()) });
+  const socket = tls.connect({ ...options, secureContext, socket: wire }, onConnect);
+  socket.on('close', () => tcp.destroy());
+  // A paused stream would buffer the bytes, and pass them on later, outside `pace`.
+  const tryPush = (chunk: Buffer | null): boolean => {
+    if (wire.readableFlowing !== true) return false;
+    wire.push(chunk);
+    return true;
+  };
+  const push = async (chunk: Buffer | null): Promise<void> => {
+    while (!(await pace(() => tryPush(chunk)))) {
+      if (wire.readableFlowing !== true) await new Promise((resumed) => wire.once('resume', resumed));
+    }
+  };
+  const forward = async (): Promise<void> => {
+    for await (const chunk of tcp) await push(chunk);
+    await push(null);
+  };
+  forward().catch((failure) => socket.destroy(failure));
+  return socket;
+}
