@@ -55,11 +55,11 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
   while (batch !== undefined) {
     if (typeof batch === 'string') throw new CorruptBatchError(partition, offset, batch);
     let next = take();
-    // Skip the overlap check for a legacy batch, because finding its base offset would require decompressing it.
+    // Never read the base offset of a legacy message, because that can require decompressing it.
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
       // The two batches overlap. If there is also a gap before the current batch, then its base offset is the corrupt
       // one.
-      if (batch.baseOffset > offset)
+      if (batch.magic >= 2 && batch.baseOffset > offset)
         throw new CorruptBatchError(partition, offset, `unexpected base offset ${batch.baseOffset}`);
       next = `unexpected base offset ${next.baseOffset}`;
     }

@@ -227,7 +227,7 @@ async function fetchAndUnpack(
           }
           throwIfFailed(each, `Fetch for ${name}`);
           const onCorruption = (offset: number) => cluster.ports.onCorruption?.(leader, position, offset);
-          const records = intactPrefix(each.records ?? Buffer.alloc(0), position, onCorruption);
+          const records = intactPrefix(each.records ?? Buffer.alloc(0), position, maxBytes, onCorruption);
           fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
         } catch (failure) {
           const error = requestError(failure);
@@ -288,12 +288,20 @@ async function withMessages(
 
 /**
  * Returns the batches that come before the first corrupt one, so that the error is deferred to the next read. Throws if
- * the very first batch is corrupt.
+ * the very first batch is corrupt. Also stops early if a hostile broker has sent far more than `maxBytes`.
  */
-function intactPrefix(bytes: Buffer, position: Position, onCorruption: (offset: number) => void): Buffer {
+function intactPrefix(
+  bytes: Buffer,
+  position: Position,
+  maxBytes: number,
+  onCorruption: (offset: number) => void,
+): Buffer {
   let end = 0;
   try {
-    for (const batch of verifiedBatches(bytes, partitionName(position), position.offset)) end += batch.sizeInBytes;
+    for (const batch of verifiedBatches(bytes, partitionName(position), position.offset)) {
+      end += batch.sizeInBytes;
+      if (end > Math.max(maxBytes, DEFAULT_MAX_BYTES)) break;
+    }
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
     onCorruption(error.offset);

@@ -4,10 +4,13 @@ import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../protocol/records/batch.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
+import { verifiedBatches } from '../../protocol/records/verified-batches.ts';
 import { Archive, type Backup, backupId } from '../../src/admin/backup/archive.ts';
 import { verify } from '../../src/admin/backup/maintenance.ts';
-import { findPending } from '../../src/admin/copy/pending-messages.ts';
+import { copyPending, findPending } from '../../src/admin/copy/pending-messages.ts';
+import type { Cluster } from '../../src/client/cluster.ts';
 import type { Store } from '../../src/common/storage/store.ts';
+import { buildLegacy } from '../support/legacy-messages.ts';
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -41,6 +44,34 @@ function replay(count: number, offsetOf: (index: number) => number, has: (index:
   const copy = { has: ({ baseSequence }: { baseSequence: number }) => has(baseSequence) };
   return findPending({ read, isBeforeCut: () => true }, Object.assign(new Map(), { has: () => true, get: () => copy }));
 }
+
+const record = { timestamp: 0, key: null, value: null };
+const legacy = buildLegacy([record], { magic: 0, compression: 'gzip' });
+const legacyLog = {
+  async *read() {
+    yield [new BatchView(legacy)];
+  },
+  isBeforeCut: ({ baseOffset }: BatchView) => baseOffset < 1,
+};
+
+test.each([
+  ['finding pending messages', () => findPending(legacyLog, new Map()), /no scheduler has written/],
+  [
+    'copying them',
+    () => copyPending({ ports: {} } as Cluster, legacyLog, new Map(), Float64Array.of(0)),
+    /no scheduler has written/,
+  ],
+  [
+    'the check for overlapping batches',
+    async () => [...verifiedBatches(Buffer.concat([legacy, buildBatch([record])]), 'data-0', 0)],
+    /unexpected base offset 0/,
+  ],
+])('%s does not decompress a legacy message to find its offset', async (_, read, error) => {
+  const decompressing = vi.spyOn(BatchView.prototype, 'legacyMessages');
+  onTestFinished(() => decompressing.mockRestore());
+  await expect(read()).rejects.toThrow(error);
+  expect(decompressing).not.toHaveBeenCalled();
+});
 
 test('the offsets of pending messages are sorted in steps', { tags: ['long'] }, async () => {
   const sort = vi.spyOn(Float64Array.prototype, 'sort');

@@ -130,8 +130,9 @@ export async function findPending(log: SchedulerLog, copies: Copies, scheduler?:
   function* replay(chunk: readonly BatchView[]): Generator<undefined, void> {
     for (const batch of chunk) {
       yield;
+      const records = schedulerRecords(batch);
       const isBeforeCut = log.isBeforeCut(batch);
-      for (const record of schedulerRecords(batch)) {
+      for (const record of records) {
         yield;
         if (batch.isControl) {
           if (isBeforeCut) yield* endTransaction(batch, record);
@@ -283,9 +284,10 @@ export async function copyPending(
     const slices = cluster.ports.scheduler?.slices().begin();
     for (const batch of chunk) {
       if (slices?.isOver) await slices.pause();
+      const records = schedulerRecords(batch);
       while (offsets[next]! < batch.baseOffset) next++;
       if (batch.isControl || !(offsets[next]! < batch.nextOffset)) continue;
-      for (const { offset, key, value } of schedulerRecords(batch)) {
+      for (const { offset, key, value } of records) {
         while (offsets[next]! < offset) next++;
         const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
         if (!place) continue;
