@@ -30,13 +30,12 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
   const warn: SharePorts['warn'] = (kind, message) =>
     warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message));
   const settings = () => view.current().settings;
-  const reading = { clock, parked, fetchMemory, buffers };
+  const reading = { clock, parked, fetchMemory, buffers, excerpt: excerptsBy(executor) };
   const deadLetters: DeadLetterPorts = {
     ...reading,
     image,
     settings,
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
-    excerpt: excerptsBy(executor),
     executor,
     budget: new DeadLetterBudget(clock),
     warn,

@@ -122,7 +122,10 @@ export function acquire(
     run.deliveryState === RecordState.AVAILABLE ? inState(run, RecordState.ARCHIVED) : run,
   );
   const { memberId } = demand;
-  const chosen = choose(window, read, deliverable, demand, settings.deliveryCountLimit);
+  // The window's size does not limit the locks if it was loaded from stored states, which can be far apart.
+  const held = window.count((run) => run.deliveryState === RecordState.ACQUIRED);
+  const maxCount = Math.min(demand.maxRecords, settings.maxRecordLocks - held) + MAX_RECORDS_BEYOND_LIMIT;
+  const chosen = choose(window, read, deliverable, { ...demand, maxCount }, settings.deliveryCountLimit);
   const verified = chosen.filter(({ deliveryCount }) => mayBeLastAttempt || deliveryCount > 0);
   const corruptOffset = overlapping(verified, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
   const mustWait = corruptOffset !== undefined && settings.deadLetters === undefined;
@@ -200,7 +203,7 @@ function choose(
   window: Window,
   read: OffsetRange,
   batches: readonly OffsetRange[],
-  { maxRecords, isStrict }: Demand,
+  { maxRecords, isStrict, maxCount }: Demand & { readonly maxCount: number },
   deliveryCountLimit: number,
 ): AcquiredRange[] {
   const suspectFrom = Math.max(MIN_FAILURES_FOR_SUBSETS, Math.ceil(deliveryCountLimit / 2));
@@ -209,7 +212,7 @@ function choose(
   let stopOffset = read.lastOffset;
   let subset: { readonly of: OffsetRange; readonly size: number } | undefined;
   for (const run of window.runs) {
-    if (run.firstOffset > stopOffset || count === subset?.size) break;
+    if (run.firstOffset > stopOffset || count === subset?.size || count >= maxCount) break;
     if (run.lastOffset < read.firstOffset || !isAcquirable(run)) continue;
     const { deliveryCount, batch } = run;
     if (subset !== undefined && batch !== subset.of) break;
@@ -224,7 +227,7 @@ function choose(
     if (count < maxRecords && fullAt <= Math.min(run.lastOffset, stopOffset)) {
       stopOffset = isStrict ? fullAt : batches.find(({ lastOffset }) => lastOffset >= fullAt)!.lastOffset;
     }
-    let lastOffset = Math.min(run.lastOffset, stopOffset);
+    let lastOffset = Math.min(run.lastOffset, stopOffset, firstOffset + maxCount - count - 1);
     if (subset !== undefined) lastOffset = Math.min(lastOffset, firstOffset + subset.size - count - 1);
     chosen.push({ firstOffset, lastOffset, deliveryCount });
     count += lastOffset - firstOffset + 1;

@@ -9,7 +9,13 @@ import {
   TIMESTAMP_HEADER,
 } from '../../../protocol/dead-letters.ts';
 import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
+import {
+  allBatches,
+  BATCH_HEADER_BYTES,
+  type BatchView,
+  type NewRecord,
+  type Record,
+} from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
@@ -29,6 +35,7 @@ import type { Partition } from '../replication/partition.ts';
 import type { DeadLetterBudget } from './dead-letter-budget.ts';
 import { readLogs } from './log-read.ts';
 import type { DeadRecords, SharePorts } from './share-ports.ts';
+import { mayHaveRecord } from './sparse-batches.ts';
 import type { Run } from './window.ts';
 
 const ENABLE = 'errors.deadletterqueue.group.enable';
@@ -86,15 +93,9 @@ export interface DeadLetterPorts extends FetchPorts {
  * `KafkaError` that explains why the topic could not be written to.
  */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
-  const { deadLetters } = dead.group.settings();
-  // There is nothing to write if the dead-letter topic was removed from the group config after these records were
-  // marked for archiving.
-  if (deadLetters === undefined) return;
-  const { topic, copiesRecords } = deadLetters;
-  await withRetries(() => prepareTopic(topic, ports), dead.signal, ports.clock);
   const { group, partition, signal } = dead;
   const { budget, clock } = ports;
-  const progress = { topic, client: group.client, offset: 0, copiesFrom: copiesRecords ? 0 : END };
+  const progress = { client: group.client, offset: 0, readsFrom: 0 };
   // Wait only between the parts, when no memory is reserved.
   for (let failedReads = 0; progress.offset !== END; ) {
     const pauseMs = budget.pauseMs(progress.client);
@@ -103,48 +104,64 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       ports.warn('paced dead letters', `share group ${group.id} waits ${pauseMs} ms to dead-letter records: ${reason}`);
       await sleep(clock, pauseMs, signal);
     }
+    const { deadLetters } = group.settings();
+    // There is nothing more to write if the dead-letter topic was removed from the group config after these records were
+    // marked for archiving.
+    if (deadLetters === undefined) return;
+    const { topic, copiesRecords } = deadLetters;
+    await withRetries(() => prepareTopic(topic, ports), signal, clock);
     const attempt = () => {
       const maxBytes = ports.maxMessageBytes(topic);
       // No two writes of the largest size fit in the budget together, but smaller ones can pass.
       const bytes = MAX_BYTES + (copiesRecords ? Math.min(maxBytes, MAX_ORIGINAL_BYTES) : 0);
-      return budget.reserve(progress.client, bytes, signal, () => writePart(dead, progress, maxBytes, ports));
+      const target = { ...deadLetters, maxBytes };
+      return budget.reserve(progress.client, bytes, signal, () => writePart(dead, progress, target, ports));
     };
     const { offset } = progress;
     const isReadable = await withRetries(attempt, signal, clock);
+    if (progress.offset !== END) dead.checkState();
     if (progress.offset !== offset) failedReads = 0;
     if (isReadable) continue;
     const delayMs = RETRY_DELAYS_MS[failedReads++];
     const { localStartOffset } = partition.log;
     if (delayMs !== undefined) await sleep(clock, delayMs, signal);
     // The remaining records of that storage tier are dead-lettered without key or value.
-    else progress.copiesFrom = progress.offset < localStartOffset ? localStartOffset : END;
+    else progress.readsFrom = progress.offset < localStartOffset ? localStartOffset : END;
   }
 }
 
 const END = Number.POSITIVE_INFINITY;
 
 interface Progress {
-  readonly topic: string;
   /** Who pays for the letters. */
   readonly client: string;
   /** The letters below this offset are written. */
   offset: number;
-  /** The letters below this offset have no key or value. */
-  copiesFrom: number;
+  /** The log is unreadable below this offset. */
+  readsFrom: number;
+}
+
+interface Target {
+  readonly topic: string;
+  readonly copiesRecords: boolean;
+  /** The topic's `max.message.bytes`. */
+  readonly maxBytes: number;
 }
 
 /**
  * Writes letters until it has read about `MAX_BYTES` of originals, or has to pause. Resolves with false if it stopped
- * because of a storage error.
+ * because of a storage error. The log is read even if no record is copied, because offsets without a record get no letter.
  */
 async function writePart(
   dead: DeadRecords,
   progress: Progress,
-  maxMessageBytes: number,
+  { topic, copiesRecords, maxBytes }: Target,
   ports: DeadLetterPorts,
 ): Promise<boolean> {
   const { budget, clock } = ports;
-  const maxRecordsBytes = maxMessageBytes - BATCH_HEADER_BYTES;
+  const maxRecordsBytes = maxBytes - BATCH_HEADER_BYTES;
+  // A record may fit once its headers are left out.
+  const maxOriginalBytes = (copiesRecords ? maxRecordsBytes : 0) + MAX_BYTES;
   const deadlineMs = clock.monotonic() + MAX_PART_MS;
   // Each letter keeps all the originals in memory that were read with its own.
   let readBytes = 0;
@@ -154,12 +171,13 @@ async function writePart(
   let chargedBytes = 0;
   const flush = async (nextOffset: number): Promise<void> => {
     if (letters.length > 0) {
-      const excessBytes = (await sendOrSplit(dead, progress.topic, letters, compression, ports)) - chargedBytes;
+      const excessBytes = (await sendOrSplit(dead, topic, letters, compression, ports)) - chargedBytes;
       if (excessBytes > 0) budget.charge(progress.client, excessBytes);
     }
     [letters, bytes, compression, chargedBytes, progress.offset] = [[], 0, 'none', 0, nextOffset];
   };
-  let originals = none(progress.copiesFrom);
+  const firstOffset = Math.max(progress.offset, dead.runs[0]!.firstOffset);
+  let originals = unknown(progress.readsFrom);
   let error: Buffer | undefined;
   const hasAuthorizer = Boolean(ports.settings().text('authorizer.class.name'));
   for (const run of dead.runs) {
@@ -167,10 +185,7 @@ async function writePart(
       if (offset >= originals.nextOffset) {
         const mustYield =
           readBytes >= MAX_BYTES || clock.monotonic() > deadlineMs || budget.pauseMs(progress.client) > 0;
-        // A record may fit once its headers are left out.
-        const read = mustYield
-          ? undefined
-          : await readOriginals(dead.partition, offset, maxRecordsBytes + MAX_BYTES, ports);
+        const read = mustYield ? undefined : await readOriginals(dead.partition, offset, maxOriginalBytes, ports);
         if (read === undefined) {
           await flush(offset);
           return mustYield;
@@ -178,18 +193,26 @@ async function writePart(
         originals = read;
         readBytes += originals.bytes ?? 0;
       }
-      const original = originals.byOffset.get(offset);
+      const { byOffset, nextOffset } = originals;
+      if (byOffset?.has(offset) === false) {
+        offset = Math.min(nextOffset, ...[...byOffset.keys()].filter((each) => each > offset)) - 1;
+        continue;
+      }
+      const original = copiesRecords ? byOffset?.get(offset) : undefined;
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const candidates = lettersFor(bare, original, run.error, hasAuthorizer);
       const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
+      if (isFull && offset > firstOffset && clock.monotonic() > deadlineMs) return true;
       if (letters.length === 0 && budget.pauseMs(progress.client) > 0) return true;
       // The consumer has sent an error once, however many letters repeat it.
       if (run.error !== error) chargedBytes += run.error?.length ?? 0;
       error = run.error ?? error;
-      chargedBytes += LETTER_BYTES + (originals.storedBytesEach ?? 0);
-      if (compression === 'none') compression = originals.compression ?? 'none';
+      // An offset that may have no record gets no allowance.
+      if (byOffset !== undefined) chargedBytes += LETTER_BYTES;
+      if (original !== undefined) chargedBytes += originals.storedBytesEach ?? 0;
+      if (copiesRecords && compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
       bytes += bytesOf(letter);
     }
@@ -281,13 +304,18 @@ function bytesOf({ key, value, headers = [] }: NewRecord): number {
 
 /** The original records that are still in the log, from a given offset up to `nextOffset`. */
 interface Originals {
-  readonly byOffset: ReadonlyMap<number, Record>;
+  /** Undefined if the records could not be read, so that each offset may have one. */
+  readonly byOffset: ReadonlyMap<number, Record> | undefined;
   readonly nextOffset: number;
   /** Their total size, uncompressed. */
   readonly bytes?: number;
   readonly compression?: CompressionType;
   /** The average size of a record in the stored batch. */
   readonly storedBytesEach?: number;
+}
+
+function unknown(nextOffset: number): Originals {
+  return { byOffset: undefined, nextOffset };
 }
 
 function none(nextOffset: number): Originals {
@@ -306,10 +334,10 @@ async function readOriginals(
 ): Promise<Originals | undefined> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
   await nextTurn(ports.clock);
-  const fetchOffset = Math.max(offset, partition.log.logStartOffset);
+  if (offset < partition.log.logStartOffset) return none(partition.log.logStartOffset);
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.
   const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
-  const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
+  const { reads, release } = await readLogs([{ partition, fetchOffset: offset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
     // The records are still being fetched from remote storage. The read has already waited, so retry immediately.
     release();
@@ -320,30 +348,39 @@ async function readOriginals(
     release();
     return undefined;
   }
+  let batch: BatchView | undefined;
+  const unreadable = (): Originals =>
+    batch === undefined || mayHaveRecord(batch, offset)
+      ? unknown(offset + 1)
+      : none(Math.max(batch.nextOffset, offset + 1));
   try {
-    const [batch] = reads[0]!.data.records.flatMap(allBatches);
+    [batch] = reads[0]!.data.records.flatMap(allBatches);
     // Do not copy records from a corrupt batch, because the copies would get a valid checksum that hides the
     // corruption.
-    if (batch === undefined || !batch.isValid()) return none(offset + 1);
+    if (batch === undefined || !batch.isValid()) return unreadable();
+    if (batch.magic >= 2 && offset < batch.baseOffset) return none(batch.baseOffset);
     if (batch.isControl) return none(batch.nextOffset);
-    const limits = { fromOffset: fetchOffset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
+    const limits = { fromOffset: offset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
     const copy = await ports.excerpt(batch.bytes(), {
       ...limits,
       maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
     });
     // That limit does not apply to an uncompressed record.
-    if (copy.length > BATCH_HEADER_BYTES + Math.max(maxRecordBytes, MAX_BYTES)) return none(offset + 1);
+    if (copy.length > BATCH_HEADER_BYTES + Math.max(maxRecordBytes, MAX_BYTES)) {
+      const [first] = inlineRecords(allBatches(copy)[0]!);
+      return first !== undefined && first.offset > offset ? none(first.offset) : unknown(offset + 1);
+    }
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return {
       byOffset: new Map(Array.from(inlineRecords(part), (each) => [each.offset, each])),
-      nextOffset: part.nextOffset,
+      nextOffset: Math.max(part.nextOffset, offset + 1),
       bytes: copy.length,
       compression: batch.compression,
       storedBytesEach: batch.sizeInBytes / Math.max(batch.count, 1),
     };
   } catch (error) {
-    if (error instanceof KafkaError) return none(offset + 1);
+    if (error instanceof KafkaError) return unreadable();
     throw error;
   } finally {
     release();
@@ -383,6 +420,7 @@ async function send(
   compression: CompressionType,
   ports: DeadLetterPorts,
 ): Promise<number> {
+  dead.signal.throwIfAborted();
   const plain = buildBatch(letters);
   // If the worker thread fails, the letters are stored uncompressed rather than lost.
   const packed =

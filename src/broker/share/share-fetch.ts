@@ -3,6 +3,7 @@
  * Corresponds to Kafka's `DelayedShareFetch`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { nextTurn } from '../../common/async/sleep.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
 import type { FetchOutcome } from '../replication/fetch.ts';
 import type { Acquisition, Demand } from './acquisition.ts';
@@ -10,6 +11,7 @@ import { type LogRead, readLogs } from './log-read.ts';
 import { isolationOf, type NextRead } from './read-planner.ts';
 import type { SharePartition } from './share-partition.ts';
 import type { SharePorts } from './share-ports.ts';
+import { type Stretch, stretchAt } from './sparse-batches.ts';
 import { sizeOf } from './window.ts';
 
 /**
@@ -47,6 +49,11 @@ export type ShareFetchResult = ReadonlyMap<SharePartition, Acquisition | KafkaEr
 interface Planned {
   readonly share: SharePartition;
   readonly next: NextRead;
+}
+
+interface LocatedRead extends LogRead {
+  /** For each partition whose read starts with a sparse batch, the part of it to acquire from. */
+  readonly stretches?: readonly (Stretch | undefined)[];
 }
 
 export class ShareFetch extends SyncPromise<ShareFetchResult> {
@@ -145,7 +152,8 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const read = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
+    const raw = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
+    const read = isPromise(raw) ? raw.then((late) => this.#locate(plan, late)) : this.#locate(plan, raw);
     const isFull = left <= 0;
     if (!isPromise(read)) {
       this.#take(plan, read, isFull);
@@ -163,7 +171,22 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       });
   }
 
-  #take(plan: readonly Planned[], { reads, release }: LogRead, isFull: boolean): void {
+  /** Only one sparse batch is decompressed at a time. */
+  #locate(plan: readonly Planned[], read: LogRead): LocatedRead | Promise<LocatedRead> {
+    const steps = plan.map(({ next }, i) => stretchAt(read.reads[i]!.data, next.fetchOffset));
+    if (steps.every((step) => step === undefined)) return read;
+    const locate = async (): Promise<LocatedRead> => {
+      const stretches = [];
+      for (const step of steps) {
+        if (step !== undefined) await nextTurn(this.#ports.clock);
+        stretches.push(await step?.(this.#ports.excerpt));
+      }
+      return { ...read, stretches };
+    };
+    return locate();
+  }
+
+  #take(plan: readonly Planned[], { reads, release, stretches }: LocatedRead, isFull: boolean): void {
     const { clock } = this.#ports;
     const { minBytes, maxBytes, mayAcquire } = this.#options;
     const bytes = reads.reduce((sum, { availableBytes }) => sum + availableBytes, 0);
@@ -190,6 +213,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
           { ...this.#options, maxRecords: left + this.#prefetchFrom(share) },
           next,
           read,
+          stretches?.[i],
         );
         if (acquisition instanceof KafkaError) this.#result.set(share, acquisition);
         else if (acquisition !== undefined && acquisition.acquired.length > 0) {

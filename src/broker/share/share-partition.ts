@@ -16,6 +16,7 @@ import type { Acknowledgement } from './acknowledgements.ts';
 import { type Acquisition, acquire, type Demand, foundBatches } from './acquisition.ts';
 import { firstOffsetOf, type NextRead, ReadPlanner } from './read-planner.ts';
 import type { ShareGroup, SharePorts } from './share-ports.ts';
+import { type Stretch, withoutLongGaps } from './sparse-batches.ts';
 import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
@@ -29,6 +30,8 @@ const FREE_RUNS = 16;
 /** The memory that a buffer takes beyond its contents. */
 const ERROR_OVERHEAD_BYTES = 200;
 const OMITTED_ERROR = Buffer.from('the error message was not kept, because too many dead letters were waiting');
+/** The count is stored as an int32, which the gaps behind an unfinished record can exceed. */
+const MAX_COMPLETE_COUNT = 2 ** 31 - 1;
 const COMPLETING: readonly number[] = [AcknowledgeType.ACCEPT, AcknowledgeType.REJECT, AcknowledgeType.GAP];
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
@@ -281,6 +284,7 @@ export class SharePartition {
     demand: Demand,
     { fetchOffset }: NextRead,
     { data, recordsBytes }: PartitionRead,
+    stretch?: Stretch,
   ): Acquisition | KafkaError | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
@@ -296,7 +300,8 @@ export class SharePartition {
     const settings = this.#fetchSettings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
     const mayBeLastAttempt = this.#isRetryTopic || settings.hasOneAttempt;
-    const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs, mayBeLastAttempt);
+    const read = { fetchOffset, found: withoutLongGaps(found, stretch) };
+    const acquisition = acquire(window, read, demand, settings, dueMs, mayBeLastAttempt);
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#charge();
@@ -456,7 +461,8 @@ export class SharePartition {
     this.#archiving = archiving;
     this.#inArchive = { runs: runs.length, errorBytes: errorBytesOf(runs) };
     try {
-      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal });
+      const checkState = () => this.#writeLater([]);
+      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal, checkState });
     } catch (thrown) {
       if (this.#failure !== undefined) return;
       const records = `records of ${partition.name} starting at offset ${runs[0]!.firstOffset}`;
@@ -478,6 +484,7 @@ export class SharePartition {
     if (this.#failure !== undefined) throw this.#failure;
     const window = this.#window;
     const { startOffset } = window;
+    const completeCount = window.count(({ nextState, deliveryState }) => isComplete(nextState ?? deliveryState));
     this.#writes++;
     try {
       await this.#ports.persister.write(this.#key, {
@@ -485,7 +492,7 @@ export class SharePartition {
         leaderEpoch: this.#leaderEpoch,
         owner: this.group.owner,
         startOffset,
-        deliveryCompleteCount: window.count(({ nextState, deliveryState }) => isComplete(nextState ?? deliveryState)),
+        deliveryCompleteCount: Math.min(completeCount, MAX_COMPLETE_COUNT),
         stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryState, deliveryCount }) => ({
           firstOffset,
           lastOffset,

@@ -4,6 +4,7 @@ import type { TurnBudget } from '../../common/async/scheduler.ts';
 import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
+import type { Excerpt } from '../../common/records/excerpt.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
@@ -17,6 +18,8 @@ export interface DeadRecords {
   readonly runs: readonly Run[];
   /** Aborted when this broker stops serving the share partition. */
   readonly signal: AbortSignal;
+  /** Starts a check that aborts `signal` if the group has been deleted, or its offsets altered. */
+  readonly checkState: () => void;
 }
 
 /**
@@ -30,6 +33,7 @@ export const ERRORS_FRACTION = 1 / 8;
 
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
+  readonly excerpt: Excerpt;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
   /** Resolves when the records are in the group's dead-letter topic. Rejects if all attempts fail. */

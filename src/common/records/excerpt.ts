@@ -33,15 +33,15 @@ export interface ExcerptLimits {
   readonly maxBytes: number;
   /**
    * The size limit for a record in a compressed batch. The excerpt stops before a larger record, or fails with
-   * MESSAGE_TOO_LARGE if that record comes first.
+   * MESSAGE_TOO_LARGE if that record is at `fromOffset`.
    */
   readonly maxRecordBytes?: number;
 }
 
 /**
  * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
- * many records as the limits allow, but always at least one. The next read must start at the end offset of the returned
- * batch.
+ * many records as the limits allow, and always covers at least one offset. The next read must start at the end offset of
+ * the returned batch.
  */
 export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
@@ -53,7 +53,7 @@ export interface ExcerptInput extends ExcerptLimits {
 /**
  * Builds an uncompressed batch, without a valid checksum, from the records starting at `fromOffset`. The next read
  * starts where this batch ends. Stops before a record with too many headers or an oversized header key, or fails with
- * MESSAGE_TOO_LARGE if that record is the first.
+ * MESSAGE_TOO_LARGE if no offset comes before that record. The caller then need not try each offset of a gap.
  */
 export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes): Uint8Array => {
   const { buffer, byteOffset, byteLength } = input.records;
@@ -72,9 +72,10 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   while (cursor.next()) {
     const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
     const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
+    const isAfterGap = cursor.offsetDelta > Math.max(fromDelta, 0);
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
-    } else if (count > 0 && (excess !== undefined || isFull)) {
+    } else if (count > 0 ? excess !== undefined || isFull : excess !== undefined && isAfterGap) {
       // Always advance, even in a mirrored batch whose offsets do not increase.
       lastOffsetDelta = Math.max(cursor.offsetDelta - 1, fromDelta, 0);
       isWhole = false;

@@ -379,3 +379,26 @@ it('a dead-letter topic that already has a reserved name still gets letters', ()
     expect(await scene.read('dlq.tickets.resolved')).toHaveLength(1);
   });
 });
+
+it.each([
+  ['loses its dead-letter topic', (scene: Scene) => scene.configure({ 'errors.deadletterqueue.topic.name': '' })],
+  ['loses its state', (scene: Scene) => scene.initialize(2, -1)],
+])('paced dead letters end when the group %s', (_, change) =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    const { replicas } = scene.world.broker;
+    const record = { timestamp: scene.world.time.now(), key: null, value: randomBytes(600_000) };
+    const records = buildBatch(Array(12).fill(record), { compression: 'zstd' });
+    await replicas.get({ topic: 'jobs', partition: 0 }).append(records, 'client');
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 11, REJECT]);
+    await scene.world.sleep(100);
+    const { log } = replicas.get({ topic: DLQ, partition: 0 });
+    const written = log.highWatermark;
+    await change(scene);
+    await scene.world.sleep(100_000);
+    expect(log.highWatermark).toBeLessThanOrEqual(written + 1);
+    expect(log.highWatermark).toBeLessThan(12);
+  }),
+);

@@ -1,0 +1,92 @@
+/** A batch from compaction, a mirror or an archive can span far more offsets than it has records. */
+import { expect, it } from 'vitest';
+import { allBatches } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { COUNT } from '../../../protocol/records/layout.ts';
+import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
+import { MirrorPartitionWriter } from '../../../src/admin/mirror/partition-writer.ts';
+import { acquire, foundBatches } from '../../../src/broker/share/acquisition.ts';
+import { RecordState, sizeOf, Window } from '../../../src/broker/share/window.ts';
+import { excerpt } from '../../../src/common/records/excerpt.ts';
+import { REJECT } from '../../support/share-member.ts';
+import { GROUP, Scene } from './scene.ts';
+
+const SPAN = 2 ** 30;
+const DLQ = 'dlq.jobs';
+const ENABLED = { 'errors.deadletterqueue.group.enable': 'true' };
+
+function sparse(offsets: readonly number[], lastOffsetDelta: number, value = Buffer.from('job')): Buffer {
+  const records = offsets.map((offsetDelta) => ({ timestamp: 0, key: null, value, offsetDelta }));
+  return buildBatch(records, { lastOffsetDelta, compression: 'gzip' });
+}
+
+/** Lets the group consume a restored topic that has these batches, and reject all that it receives. */
+async function rejectAll(scene: Scene, batches: Buffer): Promise<string[]> {
+  const topic = 'restored';
+  await scene.createTopic(DLQ, ENABLED);
+  await scene.configure({ 'errors.deadletterqueue.topic.name': DLQ });
+  const configs = new Map([['retention.ms', '-1']]);
+  await createMirrorTopic(scene.client, { name: topic, partitions: 1, configs, mirror: 'old', source: 'old' });
+  await (await MirrorPartitionWriter.open(scene.client, { topic, partition: 0 })).append(batches);
+  await promoteTopics(scene.client, [topic]);
+  scene.topicId = (await scene.client.topic(topic)).topicId;
+  await scene.initialize(1, 0, GROUP);
+  const member = await scene.member();
+  const taken: string[] = [];
+  for (let range = await member.take({ maxWaitMs: 1000 }); range !== '' && taken.length < 5; ) {
+    taken.push(range);
+    const [first, last] = range.split(/[-#]/).map(Number);
+    await member.say([first!, last!, REJECT]);
+    range = await member.take({ maxWaitMs: 1000 });
+  }
+  return taken;
+}
+
+async function letteredOffsets(scene: Scene): Promise<number[]> {
+  const letters = await scene.read(DLQ);
+  return letters.map(({ headers }) => Number(headers.find(({ key }) => key.endsWith('.offset'))!.value));
+}
+
+it.each(['true', 'false'])('only stored records become dead letters (copy.record.enable=%s)', (copies) =>
+  Scene.of({ group: { 'errors.deadletterqueue.copy.record.enable': copies } }, async (scene) => {
+    expect(await rejectAll(scene, sparse([3, 400], 499))).toEqual(['0-499#1']);
+    expect(await letteredOffsets(scene)).toEqual([3, 400]);
+  }),
+);
+
+it('the long gaps within a batch are archived without being delivered', () =>
+  Scene.of({}, async (scene) => {
+    expect(await rejectAll(scene, sparse([0, 5_000_000], SPAN))).toEqual(['0-999#1', '5000000-5000999#1']);
+    expect(await letteredOffsets(scene)).toEqual([0, 5_000_000]);
+    expect(await scene.completed()).toBe(SPAN + 1);
+  }));
+
+it('a malformed batch gets at most one dead letter per byte, whatever it claims to hold', () =>
+  Scene.of({}, async (scene) => {
+    const batch = sparse([0], SPAN);
+    batch.writeInt32BE(SPAN + 1, COUNT);
+    // This recomputes the checksum.
+    allBatches(batch)[0]!.setProducerId(-1);
+    expect(await rejectAll(scene, batch)).toEqual(['0-999#1']);
+    expect(await letteredOffsets(scene)).toHaveLength(batch.length);
+  }));
+
+it.each([500, 2 ** 31 - 1])(
+  'a gap between stored states does not lift the lock limit (maxRecords %i)',
+  (maxRecords) => {
+    const finished = { firstOffset: SPAN, lastOffset: SPAN, deliveryState: RecordState.ACKNOWLEDGED, deliveryCount: 1 };
+    const window = new Window(0, [finished]);
+    const found = foundBatches({ records: [sparse([0], SPAN)], abortedTransactions: null } as never, () => {});
+    const demand = { memberId: 'm', maxRecords, batchSize: 500, isStrict: false };
+    const settings = { maxRecordLocks: 2000, deliveryCountLimit: 5, deadLetters: undefined };
+    const take = () => acquire(window, { fetchOffset: 0, found }, demand, settings, 1000).acquired;
+    expect([...take(), ...take(), ...take()].reduce((sum, range) => sum + sizeOf(range), 0)).toBe(2000 + 8192);
+  },
+);
+
+it('an oversized record fails only the excerpt that starts at its offset', () => {
+  const limits = { records: sparse([700], 999, Buffer.alloc(200)), maxRecords: 1, maxBytes: 1, maxRecordBytes: 100 };
+  const [gap] = allBatches(Buffer.from(excerpt.run({ ...limits, fromOffset: 0 })));
+  expect([gap!.count, gap!.nextOffset]).toEqual([0, 700]);
+  expect(() => excerpt.run({ ...limits, fromOffset: 700 })).toThrow('offset 700');
+});
