@@ -56,6 +56,44 @@ export async function topicsOfLocalQueues(
 }
 
 /**
+ * Leaves out each dead-letter topic that belongs to this cluster and not to the copy. The source could otherwise fill
+ * it, until retention deletes the letters of this cluster's own queue. A group that already names it keeps it.
+ * @param localTopics the topics of this cluster that are not part of the copy
+ */
+export async function withoutLocalDeadLetters(
+  cluster: Cluster,
+  groups: readonly GroupConfigs[],
+  localTopics: readonly string[],
+  hiddenTopics: readonly string[],
+  omit: (sentence: string) => void,
+): Promise<GroupConfigs[]> {
+  const key = CONFIG_OF.deadLetterTopic;
+  const named = groups.flatMap(({ configs }) => configs[key]?.trim() || []);
+  const reserved = await topicsOfLocalQueues(cluster, named, localTopics, hiddenTopics);
+  const local = new Set([...localTopics, ...hiddenTopics, ...reserved]);
+  const result: GroupConfigs[] = [];
+  for (const each of groups) {
+    const {
+      group,
+      configs: { [key]: name, ...others },
+    } = each;
+    const topic = name?.trim() ?? '';
+    if (!local.has(topic)) {
+      result.push(each);
+      continue;
+    }
+    const current = (await cluster.retrying(() => configsOfGroup(cluster, group)))[key];
+    result.push({ group, configs: current === undefined ? others : { ...others, [key]: current } });
+    if (current?.trim() === topic) continue;
+    omit(
+      `group ${group} does not get the dead-letter topic ${topic}, which belongs to this cluster. ` +
+        `Set its ${key} with samsa config set group before it runs, or it may drop failed jobs`,
+    );
+  }
+  return result;
+}
+
+/**
  * Returns a sentence for each queue that is copied without its retries, dead letters or their resolution state.
  * @param offsets the positions in the copied topics
  * @param isLeftOut whether the source has a topic of this name that is not copied
@@ -76,6 +114,6 @@ export function incompleteQueues(
 
 /** The retry, dead-letter and resolution topics of a queue. */
 export function topicsOfQueue(queue: string, configs: GroupConfigs['configs'] | undefined): string[] {
-  const topic = configs?.[CONFIG_OF.deadLetterTopic];
+  const topic = configs?.[CONFIG_OF.deadLetterTopic]?.trim();
   return [retryTopicOf(queue), ...(topic ? [topic, resolvedTopicOf({ topic })] : [])];
 }

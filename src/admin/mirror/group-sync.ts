@@ -15,7 +15,13 @@ import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { someOf } from '../../common/collections/wording.ts';
-import { configsOfGroup, type GroupConfigs, incompleteQueues, withKnownConfigs } from '../copy/group-configs.ts';
+import {
+  configsOfGroup,
+  type GroupConfigs,
+  incompleteQueues,
+  withKnownConfigs,
+  withoutLocalDeadLetters,
+} from '../copy/group-configs.ts';
 import {
   clampedTo,
   type GroupOffset,
@@ -200,9 +206,11 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       found.push(withKnownConfigs({ group, configs }, (sentence) => notes.push(sentence)));
     });
   }
+  const foreign = [...sync.localTopics].filter((topic) => !sync.ownTopics.has(topic));
+  const wanted = await withoutLocalDeadLetters(destination, found, foreign, [], (sentence) => notes.push(sentence));
   const running = found.length === 0 ? new Set() : await runningGroups(destination);
   const changed = new Map<string, ConfigChange[]>();
-  for (const { group, configs } of found) {
+  for (const { group, configs } of wanted) {
     await attempt(group, async () => {
       const local = await configsOfGroup(destination, group);
       const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);

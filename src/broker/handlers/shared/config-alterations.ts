@@ -12,7 +12,7 @@ import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
 import type { AlteredConfigs } from '../../metadata/controller-requests.ts';
-import { checkConfigAccess, mayDoToCluster } from '../access/access.ts';
+import { checkConfigAccess, mayDoToCluster, mayDoToTopic } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';
@@ -37,6 +37,7 @@ export interface Alteration<R extends Resource> {
   readonly submit: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
 }
 
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
 /**
  * Matches the configs that can trigger partition reassignments. Changing one of them also requires the permission that
@@ -191,6 +192,8 @@ function preprocess<R extends Resource>(
     const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
     const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
+    if (resourceType === ConfigResourceType.GROUP)
+      for (const each of configs) checkDeadLetterTopic(each, context, broker);
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     const changesMirror = configs.some(({ name }) => isMirrorKey(name));
     if ((reassigns || changesMirror) && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
@@ -208,6 +211,26 @@ function preprocess<R extends Resource>(
   } catch (failure) {
     return toKafkaError(failure);
   }
+}
+
+/**
+ * The broker writes to a group's dead-letter topic with its own authority, so whoever names the topic must have a right
+ * to it. `AlterConfigs` on the group is not enough, because a mirror's source or an archive can grant that.
+ */
+function checkDeadLetterTopic(
+  { name, value, configOperation }: Resource['configs'][number],
+  context: RequestContext,
+  broker: Pick<BrokerContext, 'authorizer'>,
+): void {
+  const topic = name === DEAD_LETTER_TOPIC && configOperation !== AlterConfigOp.DELETE ? value?.trim() : undefined;
+  if (!topic) return;
+  const may = (operation: number) => mayDoToTopic(broker, context, operation, topic);
+  if (may(AclOperation.CREATE) || may(AclOperation.WRITE) || mayDoToCluster(broker, context, AclOperation.CREATE))
+    return;
+  throw new KafkaError(
+    'TOPIC_AUTHORIZATION_FAILED',
+    `setting ${name} requires Create or Write on the topic that it names`,
+  );
 }
 
 /**
