@@ -7,7 +7,7 @@ import type { BatchView } from '../../../protocol/records/batch.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsets } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -168,7 +168,7 @@ async function takePass(
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
   const { ids, previous } = await openArchive(archive, clusterId, warn);
   const previousId = ids.at(-1) ?? null;
-  const topics = await selectTopics(cluster, options, omit);
+  let topics = await selectTopics(cluster, options, omit);
   for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC]))
     account.note(`schemas are not backed up, because this user may not describe ${name}`);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
@@ -189,6 +189,12 @@ async function takePass(
   if (isSelection) await reportUnselected(cluster, names, state, account);
   const cutAfterMs = Math.floor(cluster.ports.clock.now());
   const jobs = await captureOffsets(cluster, topics);
+  /** Leaves out the topics that no longer exist. */
+  const keepOnly = (topicIds: ReadonlySet<string>): void => {
+    for (const { name, topicId } of topics) if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
+    topics = topics.filter(({ topicId }) => topicIds.has(topicId));
+  };
+  keepOnly(new Set(jobs.map(({ topicId }) => topicId)));
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
     previousId === null ? 0 : backupTimeMs(previousId) + 1,
@@ -253,14 +259,14 @@ async function takePass(
   // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
   // the backup, the copied records may belong to the new topic.
   const topicIds = await currentTopicIds(cluster);
-  for (const { name, topicId } of topics) if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
+  keepOnly(topicIds);
   for (const job of previous === undefined ? jobs : []) {
     const { log } = job;
     const startOffset = getOrInsert(passes.startOffsets, partitionKey(job), () => job.startOffset);
     if (log.startOffset > startOffset)
       omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
   }
-  const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
+  const included = topics.filter((topic) => !unreadable.has(topic));
   passes.copiedBytes += copiedBytes;
   const exposed = await exposedToCompaction(
     cluster,
@@ -452,8 +458,10 @@ async function exposedToCompaction(cluster: Cluster, jobs: readonly Job[]): Prom
     ({ hasGaps, definition: { name, role, configs } }) =>
       hasGaps && (role === 'history' ? name === SCHEDULED_MESSAGES_TOPIC : isCompacted(configs)),
   );
-  const ends = await listOffsets(cluster, suspects, LATEST_TIMESTAMP);
-  return new Set(suspects.filter((job) => ends.get(partitionName(job))! > job.cutOffset).map(({ topic }) => topic));
+  const ends = await offsetsUnlessDeleted(cluster, suspects, LATEST_TIMESTAMP);
+  return new Set(
+    suspects.filter((job) => (ends.get(partitionName(job)) ?? 0) > job.cutOffset).map(({ topic }) => topic),
+  );
 }
 
 /** If the scheduler is unavailable, this only warns, so that the backup can proceed. */
@@ -470,7 +478,7 @@ function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdParti
 
 /**
  * Chooses the offset ranges to copy. If a transaction has a marker below any partition's cut offset, the ranges include
- * that whole transaction.
+ * that whole transaction. Topics that have been deleted are left out.
  */
 async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
   // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut. The
@@ -479,28 +487,47 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
   const all = topics
     .toSorted((a, b) => urgency(b) - urgency(a))
     .flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
-  const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
-  const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);
+  const starts = await offsetsUnlessDeleted(cluster, all, EARLIEST_TIMESTAMP);
+  const cuts = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
-  const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
+  const ends = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
   // Read these end offsets last, so that the backup includes the transaction states, deliveries and schemas for all of
   // the other archived records.
   const last = all.filter(
     ({ topic, definition }) =>
       topic === TRANSACTION_STATE_TOPIC || topic === SCHEDULED_MESSAGES_TOPIC || definition.role === 'schemas',
   );
-  for (const [name, offset] of await listOffsets(cluster, last, LATEST_TIMESTAMP)) ends.set(name, offset);
-  return all.map((each) => {
-    const name = partitionName(each);
-    const startOffset = starts.get(name)!;
-    return {
-      ...each,
-      startOffset,
-      cutOffset: cuts.get(name)!,
-      endOffset: ends.get(name)!,
-      log: emptyLog(startOffset, false),
-    };
+  for (const [name, offset] of await offsetsUnlessDeleted(cluster, last, LATEST_TIMESTAMP)) ends.set(name, offset);
+  const isUnknown = (each: TopicIdPartition) => [starts, cuts, ends].some((found) => !found.has(partitionName(each)));
+  const deleted = new Set(all.filter(isUnknown).map(({ topicId }) => topicId));
+  return all
+    .filter(({ topicId }) => !deleted.has(topicId))
+    .map((each) => {
+      const name = partitionName(each);
+      const startOffset = starts.get(name)!;
+      return {
+        ...each,
+        startOffset,
+        cutOffset: cuts.get(name)!,
+        endOffset: ends.get(name)!,
+        log: emptyLog(startOffset, false),
+      };
+    });
+}
+
+/** Like `listOffsets`, but omits the partitions of deleted topics instead of waiting for them. */
+async function offsetsUnlessDeleted(cluster: Cluster, partitions: readonly TopicIdPartition[], timestamp: number) {
+  const offsets = new Map<string, number>();
+  let left = partitions;
+  await cluster.retrying(async () => {
+    const { found, failure } = await listOffsetsOnce(cluster, left, timestamp);
+    for (const [name, offset] of found) offsets.set(name, offset);
+    if (failure === undefined) return;
+    const topicIds = await currentTopicIds(cluster);
+    left = left.filter((each) => !offsets.has(partitionName(each)) && topicIds.has(each.topicId));
+    if (left.length > 0) throw failure;
   });
+  return offsets;
 }
 
 /**
@@ -524,8 +551,12 @@ async function findArchivedLogs(
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
     const configs = [job.definition.configs, previousTopics.get(job.topicId)?.configs ?? {}];
-    if (!(await hasDiverged(cluster, job, log)))
-      return !configs.some((each) => mayMissTombstones(each, timeMs - sinceMs));
+    const isDiverged = await hasDiverged(cluster, job, log).catch(async (failure: unknown) => {
+      if ((await currentTopicIds(cluster)).has(job.topicId)) throw failure;
+      // The topic is left out after the copy.
+      return false;
+    });
+    if (!isDiverged) return !configs.some((each) => mayMissTombstones(each, timeMs - sinceMs));
     warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
     if (log === previousTopics.get(job.topicId)?.partitions[job.partition]) truncated.push(partitionName(job));
     return false;

@@ -35,6 +35,7 @@ import {
   topicsOfLocalQueues,
   topicsOfQueue,
   withKnownConfigs,
+  withoutLocalDeadLetters,
 } from '../copy/group-configs.ts';
 import {
   clampedTo,
@@ -169,7 +170,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const total = new CopyTotal();
   const targets = selectTargets(source, options, account, total);
   await checkMirrorSupport(cluster);
-  const { unfinished, isPromoting } = await findUnfinished(cluster, targets, account);
+  const { unfinished, isPromoting, deleted } = await findUnfinished(cluster, targets, account);
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
   const missing: NewMirrorTopic[] = [];
   for (const { topic } of targets.filter((each) => !isPromoting && !unfinished.has(each.topic.name))) {
@@ -246,7 +247,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   account.note(NEVER_RESTORED);
   return {
     backupId: source.backupId,
-    topics,
+    topics: topics.filter(({ topic }) => !deleted.has(topic)),
     groups: [...groups].sort(),
     acls: acls.length,
     aclRules: acls,
@@ -290,8 +291,8 @@ async function withoutLocalGroups(
   const unknown = new Set<string>();
   for (const { group } of await readGroupOffsets(cluster, others, undefined, (group) => unknown.add(group)))
     local.add(group);
-  if ((await hiddenTopics(cluster)).length > 0)
-    for (const { groupId } of await listGroups(cluster)) unknown.add(groupId);
+  const hidden = await hiddenTopics(cluster);
+  if (hidden.length > 0) for (const { groupId } of await listGroups(cluster)) unknown.add(groupId);
   const unchecked = archived.map(({ group }) => group).filter((group) => unknown.has(group) && !local.has(group));
   if (unchecked.length > 0)
     omit(
@@ -300,9 +301,10 @@ async function withoutLocalGroups(
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
   if (kept.length > 0)
     note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
-  return archived
+  const copied = archived
     .filter(({ group }) => !local.has(group) && !unknown.has(group))
     .map((each) => withKnownConfigs(each, omit));
+  return withoutLocalDeadLetters(cluster, copied, [...others], hidden, omit);
 }
 
 /**
@@ -413,6 +415,8 @@ function selectTargets(
   const names = new Set<string>();
   const advice = 'divide the topics with --topics';
   new CopyBudget(total, 'partitions', advice).charge({ entries: size, chars: 0 });
+  const filled = selected.flatMap(({ partitions }) => partitions).filter(({ segments }) => segments.length > 0);
+  new CopyBudget(total, 'partitions with records', advice).charge({ entries: filled.length, chars: 0 });
   const budget = new CopyBudget(total, 'topic configs', advice);
   for (const { source: from, topic } of targets) {
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
@@ -443,7 +447,7 @@ function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyM
 }
 
 /** Returns the topics left by an interrupted run of this restore. Rejects if any other target topic already exists. */
-async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn }: Account) {
+async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn, omit }: Account) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
   const restores = mirrors.filter(({ mirror }) => mirror === RESTORE_MIRROR);
@@ -464,6 +468,10 @@ async function findUnfinished(cluster: Cluster, targets: readonly Target[], { wa
         'Select others with --topics, or use --rename OLD=NEW',
     );
   }
+  const absent = topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  const deleted = new Set(isPromoting ? absent.map(({ name }) => name!) : []);
+  if (deleted.size > 0)
+    omit(`topics that were deleted since the earlier run need another restore, with --topics: ${someOf(deleted)}`);
   const factor = targets[0]?.topic.replicationFactor;
   const others = topics.filter(({ partitions }) =>
     partitions.some(({ replicaNodes }) => replicaNodes.length !== factor),
@@ -472,7 +480,7 @@ async function findUnfinished(cluster: Cluster, targets: readonly Target[], { wa
     warn(
       `--replication-factor does not apply to ${someOf(others.map(({ name }) => name!))}, which an earlier run has created`,
     );
-  return { unfinished, isPromoting };
+  return { unfinished, isPromoting, deleted };
 }
 
 /**

@@ -20,6 +20,8 @@ export interface Size {
 /** `entryBytes` is by how much a broker's RSS grows per entry, without its characters. */
 const LIMITS = {
   partitions: { entries: MAX_PARTITIONS, chars: 0, entryBytes: 8000 },
+  /** In addition to `partitions`. Only a restore knows in advance which partitions these are. */
+  'partitions with records': { entries: MAX_PARTITIONS, chars: 0, entryBytes: 16_000 },
   ACLs: { entries: 100_000, chars: 16_000_000, entryBytes: 2000 },
   quotas: { entries: 50_000, chars: 4_000_000, entryBytes: 1000 },
   'topic configs': { entries: 300_000, chars: 10_000_000, entryBytes: 200 },
@@ -28,7 +30,7 @@ const LIMITS = {
 };
 type Kind = keyof typeof LIMITS;
 
-/** Enough for 20,000 partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
+/** Enough for 20,000 empty partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
 const MAX_TOTAL_BYTES = 330_000_000;
 
 /** What one range of a queue's record states counts as. */

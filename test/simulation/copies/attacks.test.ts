@@ -14,6 +14,7 @@ import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
+import * as clusterState from '../../../src/admin/backup/cluster-state.ts';
 import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
 import { prune, verify } from '../../../src/admin/backup/maintenance.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
@@ -41,7 +42,7 @@ import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { deleteTopics, ensureTopic } from '../../../src/client/topics.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { MAX_HASHED_LENGTH } from '../../../src/common/collections/safe-keys.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -1189,4 +1190,81 @@ it('the configs of topics and groups cannot fill the metadata with long strings'
   await set(TOPIC, 'a', 'retention.ms', '1'.padEnd(255));
   const replicas = Array.from({ length: 100 }, (_, partition) => `${partition}:1`).join();
   await set(TOPIC, 'a', 'leader.replication.throttled.replicas', replicas);
+});
+
+it.each(['restore', 'mirror'] as const)(
+  "a %s does not point a copied queue at this cluster's own dead-letter topic, even if that is yet to be created",
+  async (how) => {
+    for (const exists of [true, false]) {
+      const { world, old, fresh } = await start();
+      await world.createQueue(fresh);
+      if (!exists) await world.deleteTopic(fresh, 'dlq.jobs');
+      await world.finish(ensureTopic(old.cluster, { name: 'evil' }));
+      const position = { group: 'evil', topic: 'evil', partition: 0, offset: 0, metadata: '', isShareGroup: true };
+      await world.finish(writeGroupOffsets(old.cluster, [position]));
+      const configs = { 'errors.deadletterqueue.topic.name': ' dlq.jobs', 'share.delivery.count.limit': '3' };
+      const changes = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: 0 }));
+      await world.finish(alterConfigs(old.cluster, { type: ConfigResourceType.GROUP, name: 'evil' }, changes));
+      const { notCopied } = await (how === 'restore'
+        ? world.backUp(old).then(() => world.restore(fresh))
+        : world.mirror(old, fresh).then(() => world.promote(fresh)));
+      expect(await world.finish(configsOfGroup(fresh.cluster, 'evil'))).toEqual({ 'share.delivery.count.limit': '3' });
+      expect(notCopied.join()).toMatch(/group evil does not get the dead-letter topic dlq\.jobs/);
+    }
+  },
+);
+
+it.each([
+  [AclOperation.READ, 'TOPIC_AUTHORIZATION_FAILED'],
+  [AclOperation.CREATE, undefined],
+  [AclOperation.WRITE, undefined],
+])('naming a dead-letter topic takes Create or Write on it, besides AlterConfigs (%i)', async (operation, error) => {
+  const world = new Sites(1);
+  const { cluster } = await world.open({
+    ...AUTHORIZER,
+    'super.users': 'User:root',
+    'allow.everyone.if.no.acl.found': 'true',
+  });
+  const on = { resourceType: ResourceType.TOPIC, resourceName: 'dlq.jobs', patternType: PatternType.LITERAL };
+  const rule = { principal: 'User:*', host: '*', permissionType: AclPermission.ALLOW };
+  const onCluster = { ...on, ...rule, resourceType: ResourceType.CLUSTER, resourceName: 'kafka-cluster' };
+  const others = [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].map((each) => ({ ...onCluster, operation: each }));
+  await world.finish(addAcls(cluster, [{ ...on, ...rule, operation }, ...others]));
+  const change = { name: 'errors.deadletterqueue.topic.name', value: 'dlq.jobs ', configOperation: AlterConfigOp.SET };
+  const altering = alterConfigs(cluster, { type: ConfigResourceType.GROUP, name: 'evil' }, [change]);
+  expect(
+    await world.finish(
+      altering.then(
+        () => undefined,
+        (failure: KafkaError) => failure.error,
+      ),
+    ),
+  ).toBe(error);
+});
+
+it('a backup leaves out a topic that is deleted before its offsets are read', async () => {
+  const { world, old } = await start();
+  for (const name of ['kept', 'brief']) await world.finish(ensureTopic(old.cluster, { name }));
+  const { readClusterState } = clusterState;
+  const spy = vi.spyOn(clusterState, 'readClusterState').mockImplementationOnce(async (...args) => {
+    const link = await old.cluster.any();
+    await deleteTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), ['brief']);
+    return readClusterState(...args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const { topics, notCopied } = await world.backUp(old);
+  expect(topics).toMatchObject([{ topic: 'kept' }]);
+  expect(notCopied).toContain('brief was deleted during the backup');
+});
+
+it('a restore charges more for partitions that have records', async () => {
+  const { world, old, fresh } = await start();
+  await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
+  await world.finish(new Producer(old.cluster).send('orders', [{ value: 'a' }]));
+  const archive = new Archive(world.bucket);
+  const backup = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  const orders = backup.topics.find(({ name }) => name === 'orders')!;
+  const topics = [{ ...orders, partitions: Array(14_000).fill(orders.partitions[0]) }];
+  await world.finish(archive.writeBackup({ ...backup, topics }));
+  await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow(/partitions with records.* 330 MB/);
 });

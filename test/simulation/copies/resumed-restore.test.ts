@@ -55,3 +55,22 @@ it('a resumed restore warns that it cannot change the replication factor', async
   const { warnings } = await world.restore(fresh, { replicationFactor: 3 });
   expect(warnings).toEqual([expect.stringMatching(/--replication-factor does not apply to orders/)]);
 });
+
+it('a resumed promotion does not report a topic as restored that has been deleted since', async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(), await world.open()];
+  for (const name of ['a', 'b']) await world.finish(ensureTopic(old.cluster, { name }));
+  await world.backUp(old);
+  const { promoteTopics } = mirrorTopics;
+  const spy = vi
+    .spyOn(mirrorTopics, 'promoteTopics')
+    .mockImplementationOnce((cluster, names) =>
+      promoteTopics(cluster, names, () => Promise.reject(new Error('interrupted'))),
+    );
+  onTestFinished(() => spy.mockRestore());
+  await expect(world.restore(fresh)).rejects.toThrow('interrupted');
+  await world.deleteTopic(fresh, 'a');
+  const { topics, notCopied } = await world.restore(fresh);
+  expect(topics).toMatchObject([{ topic: 'b' }]);
+  expect(notCopied).toContainEqual(expect.stringMatching(/deleted .*: a$/));
+});
