@@ -1,7 +1,8 @@
 /** Checks what users install with the package, and what the build bundles into it (ADR 0049). */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
+import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import packageJson from '../package.json' with { type: 'json' };
 
@@ -63,6 +64,41 @@ test('the built code imports only modules that are installed with the package', 
   const isThere = (name: string): boolean =>
     isBuiltin(name) || name.startsWith('samsa/libraries/') || name in packageJson.dependencies;
   expect([...new Set(imported)].filter((name) => !isThere(name))).toEqual([]);
+});
+
+const subpaths = readdirSync(join(root, 'dist')).filter((name) => existsSync(join(root, 'dist', name, 'index.js')));
+
+// Turbopack follows `createRequire` if it is imported from `node:module`, even to a computed name, and fails on a native
+// addon. Get it from `process.getBuiltinModule` instead, as `packageRequire` does.
+test.for(subpaths)('a bundler cannot reach a native package from samsa/%s', async (name) => {
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: [`dist/${name}/index.js`, `dist/${name}/index.cjs`],
+    outdir: 'unused',
+    entryNames: '[hash]',
+    bundle: true,
+    write: false,
+    metafile: true,
+    platform: 'node',
+    format: 'esm',
+    packages: 'external',
+    external: ['../libraries/*'],
+  });
+  const native = Object.keys({ ...packageJson.dependencies, ...packageJson.optionalDependencies });
+  const leadsToNative = (path: string): boolean =>
+    /^(node:)?module$/.test(path) || native.some((each) => `${path}/`.startsWith(`${each}/`));
+  const found = Object.entries(metafile.inputs).flatMap(([file, { imports }]) =>
+    imports.filter(({ path }) => leadsToNative(path)).map(({ path }) => `${file} imports ${path}`),
+  );
+  expect(found).toEqual([]);
+});
+
+test('no built file names a native package in an import or a require call', () => {
+  expect(subpaths).toEqual(expect.arrayContaining(['protocol', 'queue']));
+  const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
+  const names = [...Object.keys(packageJson.dependencies), '@koromix/'].join('|');
+  const loading = new RegExp(`\\b(?:from |import |(?:import|require\\d*)\\()["\`](?:${names})`);
+  expect(files.filter((file) => /\.c?js$/.test(file) && loading.test(read(`dist/${file}`)))).toEqual([]);
 });
 
 test('each bundled package has a permissive license, and its notice is included', () => {
