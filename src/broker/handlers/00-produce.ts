@@ -4,7 +4,7 @@
  */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { ErrorCode, type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
@@ -33,13 +33,7 @@ import {
 import type { PartitionWrite, ProduceCall, ProduceRequest } from './produce-extensions/partition-write.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
-import {
-  awaitRetry,
-  overtakesRetry,
-  rejectBatch,
-  type SequenceRange,
-  sequenceRangeOf,
-} from './shared/rejected-batches.ts';
+import { type Attempt, attemptOf, checkRetryOrder, rejectBatch, type Target } from './shared/rejected-batches.ts';
 import {
   checkTransaction,
   isTransactional,
@@ -200,11 +194,6 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     }
   }
 
-  /** Closes the connection instead of responding, once all appends have completed. */
-  disconnect(reason: string): void {
-    this.#closing = new CloseConnection(reason);
-  }
-
   failed(closing: CloseConnection | undefined): void {
     this.#hasFailures = true;
     this.#closing = closing ?? this.#closing;
@@ -228,16 +217,15 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
 }
 
 /** The part of a Produce request that targets one partition. */
-class PartitionProduce implements PartitionWrite, UncommittedAppend {
+class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   response: PartitionResponse | undefined;
   readonly produce: RunningProduce;
   readonly index: number;
   readonly #topic: Topic;
   #partition: Partition | undefined;
   #reachedLog = false;
-  /** The batch's sequence numbers. Set only for batches from an idempotent producer. */
-  #sequences: SequenceRange | undefined;
-  #isTransactional = false;
+  /** Set only for an idempotent producer's batches, unless they are urgent and thus have no order. */
+  #attempt: Attempt | undefined;
   /** The partition leader, which notifies this object when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
@@ -252,6 +240,14 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     this.index = index;
   }
 
+  get partition(): Partition | undefined {
+    return this.#partition;
+  }
+
+  get topicKey(): string {
+    return this.produce.context.apiVersion < FIRST_VERSION_WITH_TOPIC_IDS ? this.#topic.name : this.#topic.topicId;
+  }
+
   get client(): string {
     return this.isUrgent ? senderOf(this.produce) : poolClientOf(this.produce.context);
   }
@@ -264,15 +260,14 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
   start(records: Buffer | null): void {
     try {
       const topic = this.#topicName();
+      if (topic !== undefined && startExtension(this, topic, records)) return;
+      if (!this.isUrgent) this.#attempt = attemptOf(records);
       if (topic === undefined) {
         throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
       }
-      if (startExtension(this, topic, records)) return;
       const partition = this.authorize(topic);
       const batch = this.checkBatch(partition, records);
-      this.#sequences = sequenceRangeOf(batch);
-      this.#isTransactional = isTransactional(records);
-      if (this.#isTransactional) this.#appendInTransaction(partition, batch);
+      if (isTransactional(records)) this.#appendInTransaction(partition, batch);
       else this.#append(partition, batch);
     } catch (thrown) {
       this.refused(thrown);
@@ -296,7 +291,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
     // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
     const needsHold = partition.mayFailOverToKafka && !isFromBroker;
-    if (needsHold && sequenceRangeOf(records) !== undefined) context.holdNextRequest();
+    if (needsHold && attemptOf(records) !== undefined) context.holdNextRequest();
     return records;
   }
 
@@ -350,6 +345,10 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
     else void this.#scheduled.storing.then(release);
   }
 
+  checkOrder(): void {
+    if (this.#attempt !== undefined) checkRetryOrder(this.produce.context.session, this, this.#attempt);
+  }
+
   scheduled(records: Buffer, isDuplicate: boolean): void {
     // Scheduled records are stored and delivered without compression, so the quota applies to their full size.
     if (records.length > this.#sentBytes) this.produce.context.quota?.produced(records.length - this.#sentBytes);
@@ -359,10 +358,6 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
 
   appended(info: AppendInfo): void {
     this.#appended = info;
-    // See `ScheduledRecords.disconnectionAfter`.
-    if (this.#sequences && overtakesRetry(this.produce.context.session, this.#partition!, this.#sequences)) {
-      this.produce.disconnect('the preceding batch may have scheduled records, and must be retried first');
-    }
     if (this.#scheduled === undefined) this.#releaseMemory();
     if (this.#leader === undefined) {
       this.committed();
@@ -410,14 +405,9 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend {
 
   refused(thrown: unknown): void {
     this.#releaseMemory();
-    const { context, broker, isFromBroker } = this.produce;
-    let error = toKafkaError(thrown);
-    if (this.#sequences !== undefined && this.#appended === undefined) {
-      if (!this.#isTransactional) error = rejectBatch(context.session, this.#partition!, this.#sequences, error);
-      if (isRetriable(error.error) && !isFromBroker && broker.schedulerClient.isInUse) {
-        awaitRetry(context.session, this.#partition!, this.#sequences);
-      }
-    }
+    const { context, broker } = this.produce;
+    const error = toKafkaError(thrown);
+    if (this.#attempt !== undefined) rejectBatch(context.session, this, this.#attempt, error);
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {
       broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.index }, 'append failed');

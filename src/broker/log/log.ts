@@ -396,7 +396,6 @@ export class Log {
     | 'ongoingCount'
     | 'beginVerification'
     | 'check'
-    | 'remembers'
     | 'oldestTransactionTimestamp'
     | 'transactionFirstOffset'
   > {

@@ -57,18 +57,12 @@ export class SchedulerClient {
    * share of its scheduler or that is led by an Apache Kafka broker.
    */
   readonly #refusals = new WeakMap<TargetPartition, Map<string, { readonly error: KafkaError; isProbing: boolean }>>();
-  #hasRequestedTopic = false;
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
     this.#queue = new RequestQueue(options.clock);
     // Remove the listener limit, because every in-flight request adds an abort listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
-  }
-
-  /** Whether any client of the cluster has tried to schedule a message, as far as this broker knows. */
-  get isInUse(): boolean {
-    return this.#hasRequestedTopic || this.#exists;
   }
 
   /** Fails all current and future requests. */
@@ -182,10 +176,7 @@ export class SchedulerClient {
 
   async #send(target: TargetPartition, owner: string, batch: Buffer, check: () => void): Promise<number> {
     const { image, partitionFor, createTopic, send } = this.#options;
-    if (!this.#exists) {
-      this.#hasRequestedTopic = true;
-      await createTopic();
-    }
+    if (!this.#exists) await createTopic();
     check();
     const topic = image().topicsByName.get(SCHEDULED_MESSAGES_TOPIC);
     const partition = partitionFor(target.name);

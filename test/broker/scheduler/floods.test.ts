@@ -1,6 +1,6 @@
 /** Tests that one client's delayed messages cannot take the event loop, memory or a scheduler partition from others. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { MIRROR_TRANSACTIONAL_IDS } from '../../../protocol/mirror.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
@@ -397,25 +397,65 @@ test.each([false, true])(
     };
     vi.spyOn(SchedulerClient.prototype, 'request').mockRejectedValueOnce(new KafkaError('REQUEST_TIMED_OUT', 'down'));
     await expect(send(await connect(), first)).rejects.toThrow('connection closed');
-    await expect(send(await refuseFirst(), second)).rejects.toThrow('connection closed');
+    expect(await send(await refuseFirst(), second)).toBe(ErrorCode.NOT_ENOUGH_REPLICAS);
     const inOrder = await refuseFirst();
     expect([await send(inOrder, first), await send(inOrder, second)]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
     expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 2 });
   },
 );
 
-test('a batch is acknowledged as in Apache Kafka if the refused one before it is not in the log', async () => {
-  const client = await (await start()).connect();
-  const send = async (baseSequence: number) => {
-    const records = buildBatch([PLAIN], { producerId: 7, producerEpoch: 0, baseSequence });
-    const topicData = [{ name: 'jobs', partitionData: [{ index: 0, records }] }];
+/** Connects an idempotent producer. `send` writes one record, and resolves with the error code. */
+async function idempotentProducer(name = 'jobs') {
+  const { broker, connect } = await start();
+  const client = await connect();
+  const send = async (baseSequence: number, producerEpoch = 0, producerId = 7) => {
+    const records = buildBatch([PLAIN], { producerId, producerEpoch, baseSequence });
+    const topicData = [{ name, partitionData: [{ index: 0, records }] }];
     const { responses } = await client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
     return responses[0]!.partitionResponses[0]!.errorCode;
   };
-  vi.spyOn(Partition.prototype, 'startAppend').mockImplementationOnce(() => {
-    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'not yet');
-  });
-  expect([await send(0), await send(1)]).toEqual([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]);
+  const refuse = async (baseSequence: number, error: ErrorName = 'REQUEST_TIMED_OUT', producerEpoch = 0) => {
+    vi.spyOn(Partition.prototype, 'startAppend').mockImplementationOnce(() => {
+      throw new KafkaError(error, 'refused');
+    });
+    expect(await send(baseSequence, producerEpoch)).toBe(ErrorCode[error]);
+  };
+  return { broker, send, refuse };
+}
+
+const { NONE, NOT_ENOUGH_REPLICAS } = ErrorCode;
+
+test.each([0, 1])('no batch is accepted ahead of the retry of the first one in epoch %i', async (epoch) => {
+  const { send, refuse } = await idempotentProducer();
+  if (epoch > 0) expect(await send(0)).toBe(NONE);
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await refuse(0, 'NOT_LEADER_OR_FOLLOWER', epoch);
+    expect(await send(0, 0, 8)).toBe(NONE);
+    expect([await send(1, epoch), await send(2, epoch)]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS]);
+  }
+  expect([await send(0, epoch), await send(1, epoch), await send(2, epoch)]).toEqual([NONE, NONE, NONE]);
+});
+
+test('a batch waits for a retry even if the batch in between was refused for good', async () => {
+  const { send, refuse } = await idempotentProducer();
+  await refuse(0);
+  await refuse(1, 'MESSAGE_TOO_LARGE');
+  expect(await send(2)).toBe(NOT_ENOUGH_REPLICAS);
+});
+
+test('no batch is accepted ahead of one that arrived before its partition existed', async () => {
+  const { broker, send } = await idempotentProducer('new');
+  expect(await send(0)).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  await broker.createTopic('new');
+  expect([await send(1), await send(0), await send(1)]).toEqual([NOT_ENOUGH_REPLICAS, NONE, NONE]);
+});
+
+test('a producer that abandons a refused batch is not blocked', async () => {
+  const { send, refuse } = await idempotentProducer();
+  await refuse(0);
+  expect([await send(1), await send(1), await send(2)]).toEqual([NOT_ENOUGH_REPLICAS, NONE, NONE]);
+  await refuse(3);
+  expect([await send(0, 1), await send(1, 1)]).toEqual([NONE, NONE]);
 });
 
 test('a cancellation without a producer ID fails if its outcome is unknown', async () => {

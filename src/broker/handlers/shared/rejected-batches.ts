@@ -1,87 +1,121 @@
 /**
- * An idempotent producer has up to five batches in flight. If one is rejected with a retriable error, and the error
- * clears before the next batch arrives, that batch is out of sequence. Apache Kafka responds with
- * OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch and renumbers all its unacknowledged batches, which
- * duplicates batches already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
+ * Keeps an idempotent producer's batches from overtaking one that was rejected with a retriable error (ADR 0112). The
+ * log's sequence check is not enough:
+ *
+ * - It accepts any sequence number from an unknown producer, and the successor of a batch whose scheduled records have
+ *   not been stored (ADR 0098). librdkafka then reports the rejected batch as delivered.
+ * - Otherwise it responds with OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch and renumbers its batches,
+ *   which duplicates those already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
  */
 
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
-import { BatchView } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ClientSession } from '../request-context.ts';
 
 const SEQUENCE_COUNT = 2 ** 31;
-const MAX_IN_FLIGHT = 5;
+/** Per connection and partition. A producer has at most five batches in flight. */
+const BATCHES_KEPT = 10;
+/** Per connection. A client can name any number of partitions that do not exist. */
+const ABSENT_PARTITIONS_KEPT = 500;
 
-export type SequenceRange = Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence' | 'lastSequence'>;
-
-/** The last batch that was rejected with a retriable error, for each connection and partition. */
-const lastRejected = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange>>();
-
-/** The latest batches that were passed to `awaitRetry`, for each connection and partition. */
-const awaited = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange[]>>();
-
-/** Returns the batch's range of sequence numbers, or `undefined` if the batch is not from an idempotent producer. */
-export function sequenceRangeOf(records: Buffer): SequenceRange | undefined {
-  const { producerId, producerEpoch, baseSequence, lastSequence } = new BatchView(records);
-  return producerId < 0 ? undefined : { producerId, producerEpoch, baseSequence, lastSequence };
+/** One transmission of an idempotent producer's batch. */
+export interface Attempt extends Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence'> {
+  /** Orders attempts by their arrival, which can differ from the order of their rejections. */
+  readonly arrival: number;
 }
 
-/**
- * Records that a batch was not appended, and returns the error for its response. If the batch is out of sequence only
- * because the preceding batch was rejected with a retriable error, a retriable error is returned instead of the
- * sequence error. If the producer then resends this batch without first retrying the preceding one, it gets the
- * sequence error.
- */
+/** The partition that a batch is for. */
+export interface Target {
+  /** `undefined` if the broker does not have it. */
+  readonly partition: Partition | undefined;
+  /** The topic's name or ID, as in the request. */
+  readonly topicKey: string;
+  readonly index: number;
+}
+
+/** The latest attempts of a connection's batches that have yet to be retried. */
+interface Rejected {
+  readonly byPartition: WeakMap<Partition, Attempt[]>;
+  /** For partitions that the broker did not have at the time, by `nameOf`. */
+  readonly absent: Map<string, Attempt[]>;
+}
+
+const bySession = new WeakMap<ClientSession, Rejected>();
+let arrivals = 0;
+
+/** Call this when a batch arrives. Returns `undefined` if it is not from an idempotent producer. */
+export function attemptOf(records: Buffer | null): Attempt | undefined {
+  if (records === null || records.length < BATCH_HEADER_BYTES) return undefined;
+  const { producerId, producerEpoch, baseSequence } = new BatchView(records);
+  return producerId < 0 ? undefined : { producerId, producerEpoch, baseSequence, arrival: arrivals++ };
+}
+
+/** Records that a batch has failed. After a retriable error, the producer's later batches wait for its retry. */
 export function rejectBatch(
   session: ClientSession,
-  partition: Partition,
-  batch: SequenceRange,
+  target: Target,
+  batch: Attempt,
   error: KafkaError,
-): KafkaError {
-  const rejected = lastRejected.get(session) ?? new WeakMap<Partition, SequenceRange>();
-  lastRejected.set(session, rejected);
-  const previous = rejected.get(partition);
-  if (error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && previous !== undefined && follows(batch, previous)) {
-    rejected.set(partition, batch);
-    // Choose an error that producers retry without first refreshing their metadata.
-    const message = `the preceding batch (sequence number ${previous.baseSequence}) was rejected, and must be retried first`;
-    return new KafkaError('NOT_ENOUGH_REPLICAS', message, { cause: error });
+): void {
+  if (!isRetriable(error.error) && !bySession.has(session)) return;
+  const rejected = bySession.get(session) ?? { byPartition: new WeakMap(), absent: new Map() };
+  bySession.set(session, rejected);
+  const attempts = attemptsFor(rejected, target);
+  remove(attempts, (each) => distance(each, batch) === 0);
+  if (isRetriable(error.error) && attempts.push(batch) > BATCHES_KEPT) attempts.shift();
+}
+
+/**
+ * Call this at the batch's turn in the log, when all earlier batches have been accepted or rejected. A producer that
+ * resends the batch without first retrying the earlier ones has abandoned them or written them through another
+ * connection, so the batch is then left to the log's checks.
+ * @throws NOT_ENOUGH_REPLICAS, which producers retry without first refreshing their metadata
+ */
+export function checkRetryOrder(session: ClientSession, target: Target, batch: Attempt): void {
+  const rejected = bySession.get(session);
+  if (rejected === undefined) return;
+  const attempts = attemptsFor(rejected, target);
+  if (attempts.length === 0) return;
+  const sentBefore = attempts.find((each) => distance(each, batch) === 0)?.arrival ?? -1;
+  const awaited = attempts.find((each) => distance(each, batch) > 0 && each.arrival > sentBefore);
+  if (awaited !== undefined) {
+    const message = `an earlier batch (sequence number ${awaited.baseSequence}) was rejected, and must be retried first`;
+    throw new KafkaError('NOT_ENOUGH_REPLICAS', message);
   }
-  if (isRetriable(error.error)) rejected.set(partition, batch);
-  else rejected.delete(partition);
-  return error;
+  remove(attempts, (each) => distance(each, batch) >= 0);
 }
 
-/**
- * Remembers a batch that was rejected with a retriable error. An earlier attempt may have appended it without storing
- * its scheduled records (ADR 0098), in which case the log accepts the next batch.
- */
-export function awaitRetry(session: ClientSession, partition: Partition, batch: SequenceRange): void {
-  const byPartition = awaited.get(session) ?? new WeakMap<Partition, SequenceRange[]>();
-  awaited.set(session, byPartition);
-  byPartition.set(partition, [...(byPartition.get(partition) ?? []), batch].slice(-MAX_IN_FLIGHT));
+function attemptsFor({ byPartition, absent }: Rejected, target: Target): Attempt[] {
+  const { partition } = target;
+  if (partition === undefined) {
+    const attempts = getOrInsert(absent, nameOf(target), () => []);
+    if (absent.size > ABSENT_PARTITIONS_KEPT) absent.delete(absent.keys().next().value!);
+    return attempts;
+  }
+  let attempts = byPartition.get(partition);
+  if (attempts === undefined) {
+    const name = nameOf(target);
+    attempts = absent.get(name) ?? [];
+    absent.delete(name);
+    byPartition.set(partition, attempts);
+  }
+  return attempts;
 }
 
-/**
- * Records that the log has accepted a batch, and returns whether the preceding one is in the log but has yet to be
- * retried. The log accepts any sequence number from an unknown producer, so the preceding batch can also be absent. Its
- * retry would then be out of sequence, and a producer that had no response for this batch would write it again.
- */
-export function overtakesRetry(session: ClientSession, partition: Partition, batch: SequenceRange): boolean {
-  const byPartition = awaited.get(session);
-  const batches = byPartition?.get(partition);
-  if (byPartition === undefined || batches === undefined || batches.length === 0) return false;
-  const isOther = (each: SequenceRange): boolean =>
-    each.producerId !== batch.producerId || (each.baseSequence !== batch.baseSequence && !follows(batch, each));
-  byPartition.set(partition, batches.filter(isOther));
-  return batches.some((each) => follows(batch, each) && partition.log.producers.remembers(each));
+function nameOf({ topicKey, index }: Target): string {
+  return `${index} ${textKey(topicKey)}`;
 }
 
-function follows(batch: SequenceRange, previous: SequenceRange): boolean {
-  return (
-    batch.producerId === previous.producerId &&
-    batch.producerEpoch === previous.producerEpoch &&
-    batch.baseSequence === (previous.lastSequence + 1) % SEQUENCE_COUNT
-  );
+/** By how many sequence numbers `batch` follows `other`. Negative if it precedes it, or has another producer or epoch. */
+function distance(other: Attempt, batch: Attempt): number {
+  if (batch.producerId !== other.producerId || batch.producerEpoch !== other.producerEpoch) return -1;
+  const ahead = (batch.baseSequence - other.baseSequence + SEQUENCE_COUNT) % SEQUENCE_COUNT;
+  return ahead < SEQUENCE_COUNT / 2 ? ahead : -1;
+}
+
+function remove(attempts: Attempt[], isRemoved: (each: Attempt) => boolean): void {
+  attempts.splice(0, attempts.length, ...attempts.filter((each) => !isRemoved(each)));
 }

@@ -53,6 +53,8 @@ export interface AppendListener {
   readonly roomBytes?: number;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
   expanded?(bytes: number): void;
+  /** Called, possibly more than once, when all earlier appends have been staged or rejected. It may throw to reject. */
+  checkOrder?(): void;
   /**
    * Receives the scheduled records that were removed from a client's batch. It is called before the remaining records
    * are appended, and the listener must store the scheduled ones. It may throw to reject the batch, unless the batch is
@@ -262,6 +264,7 @@ export class Appender {
     }
     if (pending.preparation?.done !== undefined) return 'wait';
     const sent = validateForLeader(pending.records, origin, config, name);
+    pending.listener.checkOrder?.();
     const rules = { origin, config, nowMs, name };
     let { records } = pending;
     if (pending.preparation !== undefined) records = pending.preparation.outcome(sent, rules);

@@ -179,14 +179,6 @@ export class ProducerState {
     return oldest === undefined ? undefined : this.#producers.get(integerKey(oldest[1]))?.lastTimestamp;
   }
 
-  /** Whether the batch is among its producer's latest ones in the log, so that a retry would count as a duplicate. */
-  remembers(batch: Pick<BatchView, 'producerId' | 'producerEpoch' | 'lastSequence'>): boolean {
-    const entry = this.#producers.get(integerKey(batch.producerId));
-    if (entry?.producerEpoch !== batch.producerEpoch) return false;
-    const kept = [...entry.batches, ...(entry.previousLeaderBatches ?? [])];
-    return kept.some(({ lastSequence }) => lastSequence === batch.lastSequence);
-  }
-
   /** The first offset of the producer's open transaction, or −1 if it has none. */
   transactionFirstOffset(producerId: number): number {
     return this.#producers.get(integerKey(producerId))?.currentTransactionFirstOffset ?? NO_OFFSET;
