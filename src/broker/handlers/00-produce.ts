@@ -96,7 +96,11 @@ export const produce = handler({
       throw new KafkaError('INVALID_REQUIRED_ACKS', `invalid acks value ${request.acks}: expected -1, 0 or 1`);
     }
     if (!authorizeExtension(running)) checkTransaction(request, context, broker);
-    return running.start();
+    const backlog = broker.produceBacklog;
+    const mayWait = backlog.isCongested && !running.isFromBroker;
+    if (!mayWait || !backlog.defer(poolClientOf(context), () => running.start())) return running.start();
+    context.holdNextRequest();
+    return running;
   },
 
   failed(request, error) {
@@ -233,6 +237,8 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   #sentBytes = 0;
   /** The bytes that are taken from `BrokerContext.expandedBatches`. */
   #heldBytes = 0;
+  /** The client that this batch is charged to in `BrokerContext.produceBacklog`, while it waits. */
+  #waitingClient: string | undefined;
 
   constructor(produce: RunningProduce, topic: Topic, index: number) {
     this.produce = produce;
@@ -304,6 +310,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
       verified: () => this.#append(partition, records, writes.rules),
       refused: (error) => this.refused(producerError(error, apiVersion)),
     });
+    if (!this.#reachedLog && this.response === undefined) this.waiting();
   }
 
   #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
@@ -345,6 +352,18 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
     else void this.#scheduled.storing.then(release);
   }
 
+  waiting(): void {
+    if (this.#waitingClient !== undefined || this.produce.isFromBroker) return;
+    this.#waitingClient = this.client;
+    this.produce.broker.produceBacklog.add(this.#waitingClient);
+  }
+
+  #endWait(): void {
+    if (this.#waitingClient === undefined) return;
+    this.produce.broker.produceBacklog.remove(this.#waitingClient);
+    this.#waitingClient = undefined;
+  }
+
   checkOrder(): void {
     if (this.#attempt !== undefined) checkRetryOrder(this.produce.context.session, this, this.#attempt);
   }
@@ -358,6 +377,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
 
   appended(info: AppendInfo): void {
     this.#appended = info;
+    this.#endWait();
     if (this.#scheduled === undefined) this.#releaseMemory();
     if (this.#leader === undefined) {
       this.committed();
@@ -404,6 +424,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   }
 
   refused(thrown: unknown): void {
+    this.#endWait();
     this.#releaseMemory();
     const { context, broker } = this.produce;
     const error = toKafkaError(thrown);

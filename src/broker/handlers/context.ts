@@ -36,6 +36,7 @@ import type { Quotas } from '../security/quotas/quotas.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 import type { RequestContext } from './request-context.ts';
 import type { clientDescription } from './shared/client-description.ts';
+import type { ProduceBacklog } from './shared/produce-backlog.ts';
 
 export interface ServedApi {
   readonly apiKey: number;
@@ -210,6 +211,7 @@ export interface BrokerContext extends ControllerContext {
   readonly schedulerClient: SchedulerClient;
   /** The bytes by which produced batches have grown during preparation, until they are stored (ADR 0126). */
   readonly expandedBatches: FairPool;
+  readonly produceBacklog: ProduceBacklog;
   /** The bytes of the counts that wait for the scheduler. The pool is separate, since a count needs only Describe. */
   readonly waitingCounts: FairPool;
   readonly transactionalWrites: TransactionalWrites;

@@ -301,6 +301,7 @@ export class Log {
       source.origin === 'replication' || source.origin === 'mirror' || !isWritable
         ? undefined
         : this.#prepare(records, source.origin, listener);
+    if (preparation?.done !== undefined) listener.waiting?.();
     this.#enqueue({ records, source, preparation, listener, isOvertaken: false });
   }
 

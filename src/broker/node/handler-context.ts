@@ -13,6 +13,7 @@ import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
+import { ProduceBacklog } from '../handlers/shared/produce-backlog.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { emptyImage } from '../metadata/image/image.ts';
@@ -160,6 +161,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     ...parts,
     listenerType: 'broker',
     expandedBatches: new FairPool(EXPANDED_BATCHES_BYTES),
+    produceBacklog: new ProduceBacklog(parts.scheduler),
     waitingCounts: new FairPool(WAITING_COUNTS_BYTES),
     image: () => parts.metadata.image(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),

@@ -5,6 +5,8 @@ import { MIRROR_TRANSACTIONAL_IDS } from '../../../protocol/mirror.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { produce as produceHandler } from '../../../src/broker/handlers/00-produce.ts';
+import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
 import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
@@ -13,6 +15,7 @@ import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
 import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
 import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
+import { TurnBudget } from '../../../src/common/async/scheduler.ts';
 import { FairPool } from '../../../src/common/collections/fair-pool.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
@@ -120,6 +123,32 @@ test.each(BASE_OFFSETS)('a waiting batch is charged however small it is (base of
   expect(await produce(Array(3).fill(buildBatch([DELAYED], { baseOffset })))).toEqual([ErrorCode.NONE]);
   const large = ({ mock }: typeof taken | typeof released) => mock.calls.filter(([, bytes = 0]) => bytes >= 4096);
   expect([large(taken).length, large(released).length]).toEqual([3, 3]);
+});
+
+test("a client's requests wait while thousands of its batches wait to be prepared", async () => {
+  const { produce } = await start();
+  // Only a spent budget sends small batches to the executor.
+  vi.spyOn(TurnBudget.prototype, 'try').mockReturnValue(undefined);
+  let [waiting, most, requests] = [0, 0, 0];
+  let resume = (): void => {};
+  const slow = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const { begin } = Preparation;
+  vi.spyOn(Preparation, 'begin').mockImplementation((input, options) => {
+    most = Math.max(most, ++waiting);
+    const run = () => slow.then(() => void waiting--).then(() => 'unchanged' as never);
+    return begin(input, { ...options, executor: { run, close: async () => {} } });
+  });
+  const { handle } = produceHandler;
+  vi.spyOn(produceHandler, 'handle').mockImplementation((...args) => {
+    if (++requests === 6) resume();
+    return handle(...args);
+  });
+  const batches = Array(1500).fill(buildBatch([PLAIN], { compression: 'gzip' }));
+  const errors = await Promise.all(Array.from({ length: 6 }, () => produce(batches)));
+  expect(errors.flat()).toEqual(Array(6).fill(ErrorCode.NONE));
+  expect(most).toBeLessThanOrEqual(4096 + 1500);
 });
 
 /** Makes pools refuse what a request to the scheduler is charged. */

@@ -54,12 +54,7 @@ export function attemptOf(records: Buffer | null): Attempt | undefined {
 }
 
 /** Records that a batch has failed. After a retriable error, the producer's later batches wait for its retry. */
-export function rejectBatch(
-  session: ClientSession,
-  target: Target,
-  batch: Attempt,
-  error: KafkaError,
-): void {
+export function rejectBatch(session: ClientSession, target: Target, batch: Attempt, error: KafkaError): void {
   if (!isRetriable(error.error) && !bySession.has(session)) return;
   const rejected = bySession.get(session) ?? { byPartition: new WeakMap(), absent: new Map() };
   bySession.set(session, rejected);

@@ -53,6 +53,8 @@ export interface AppendListener {
   readonly roomBytes?: number;
   /** Called with the extra memory that the prepared batches need. It may throw to reject them. */
   expanded?(bytes: number): void;
+  /** Called, possibly more than once, if the append has to wait for its own preparation or that of an earlier one. */
+  waiting?(): void;
   /** Called, possibly more than once, when all earlier appends have been staged or rejected. It may throw to reject. */
   checkOrder?(): void;
   /**
@@ -180,6 +182,7 @@ export class Appender {
     while (from < appends.length) {
       const pending = appends[from]!;
       if (pending.source.origin === 'client' && this.waiting.hold(pending)) {
+        pending.listener.waiting?.();
         // A log can fail or be abandoned outside its queue. The listener is added only once.
         this.#log.closeSignal.addEventListener('abort', this.waiting.wake);
         from++;
