@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
+import { WaitingAppends } from '../../../src/broker/log/appends/waiting-appends.ts';
 import type { AppendInfo, AppendOrigin, Log, LogOptions } from '../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
@@ -402,6 +403,54 @@ describe('an urgent append', () => {
     expect(await outcomes).toEqual(['REQUEST_TIMED_OUT', 'none']);
     expect(await names(log)).toEqual(['1:other']);
   });
+
+  it("does not let a batch that waits behind its marker join the producer's next transaction", async () => {
+    const { log, executor } = await bench();
+    const producer = { producerId: 5, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    log.producers.beginVerification(producer, false, 0)!.end();
+    const ended = urgent(log, marker('abort', 5), 'coordinator');
+    const source = { leaderEpoch: 0, origin: 'client', mustBeVerified: true } as const;
+    const outcome = errorOf(log.appendAsLeader(large('aborted', producer), source));
+    await ended;
+    await turns();
+    log.producers.beginVerification(producer, false, 0)!.end();
+    executor.held[0]!.finish();
+    expect(await outcome).toBe('REQUEST_TIMED_OUT');
+  });
+});
+
+it('a long line is not moved as a whole for each batch that has to wait again', async () => {
+  const count = 2000;
+  let [moved, appended] = [0, 0];
+  type Append = { preparation: { done: Promise<void> | undefined } | undefined; listener: object };
+  const prepare = (append: Append): void => {
+    const done = Promise.resolve().then(() => {
+      append.preparation = { done: undefined };
+    });
+    append.preparation = { done };
+  };
+  let queue: unknown = Promise.resolve();
+  const waiting = new WaitingAppends<Append>({
+    isObsolete: () => false,
+    enqueue: (task) => {
+      queue = Promise.resolve(queue).then(task);
+    },
+    appendAll(appends) {
+      for (const append of appends) {
+        moved++;
+        if (waiting.hold(append)) continue;
+        if (append.preparation === undefined) prepare(append);
+        if (!waiting.hold(append)) appended++;
+      }
+      return undefined;
+    },
+  });
+  const appends = Array.from({ length: count }, (): Append => ({ preparation: undefined, listener: {} }));
+  prepare(appends[0]!);
+  for (const append of appends) waiting.hold(append);
+  await turns();
+  expect(appended).toBe(count);
+  expect(moved).toBeLessThan(count * 300);
 });
 
 it("a mirror partition rejects a client's batch without preparing it", async () => {

@@ -5,8 +5,9 @@
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/mirror.ts';
-import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { allBatches, BatchView } from '../../../../protocol/records/batch.ts';
 import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
+import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import { nextTurn } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
@@ -95,8 +96,8 @@ export interface PendingAppend {
   isOvertaken: boolean;
 }
 
-function producerIdOf({ records }: PendingAppend): bigint | undefined {
-  return records.length < BATCH_HEADER_BYTES ? undefined : records.readBigInt64BE(PRODUCER_ID);
+function producerIdOf({ records }: PendingAppend): number | undefined {
+  return records.length < BATCH_HEADER_BYTES ? undefined : readInt64(records, PRODUCER_ID);
 }
 
 /** Starts preparing batches that have turned out to need it. Returns `undefined` if the log has no executor. */
@@ -183,6 +184,7 @@ export class Appender {
       const pending = appends[from]!;
       if (pending.source.origin === 'client' && this.waiting.hold(pending)) {
         pending.listener.waiting?.();
+        pending.isOvertaken ||= this.#hasLostTransaction(pending);
         // A log can fail or be abandoned outside its queue. The listener is added only once.
         this.#log.closeSignal.addEventListener('abort', this.waiting.wake);
         from++;
@@ -336,6 +338,14 @@ export class Appender {
   #rejectOvertaken(marker: PendingAppend): void {
     const producerId = producerIdOf(marker);
     for (const each of this.waiting) each.isOvertaken ||= producerIdOf(each) === producerId;
+  }
+
+  /** Whether the transaction that admitted a batch has ended, because its marker was ahead of it in the work queue. */
+  #hasLostTransaction({ records, source }: PendingAppend): boolean {
+    if (source.origin !== 'client' || source.mustBeVerified !== true || records.length < BATCH_HEADER_BYTES)
+      return false;
+    const batch = new BatchView(records);
+    return batch.isTransactional && batch.producerId >= 0 && !this.#log.producers.isVerified(batch);
   }
 
   #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | 'roll' {

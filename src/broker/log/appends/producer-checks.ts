@@ -164,7 +164,7 @@ export class ProducerChecks {
 }
 
 /** Whether the batch continues an ongoing transaction. A batch with a newer epoch belongs to a later transaction. */
-function isInTransaction(entry: ProducerEntry | undefined, { producerEpoch }: TransactionalBatch): boolean {
+export function isInTransaction(entry: ProducerEntry | undefined, { producerEpoch }: TransactionalBatch): boolean {
   return entry !== undefined && entry.currentTransactionFirstOffset >= 0 && entry.producerEpoch === producerEpoch;
 }
 

@@ -10,7 +10,7 @@ import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
-import { type BatchSource, ProducerChecks, readMarker } from './producer-checks.ts';
+import { type BatchSource, isInTransaction, ProducerChecks, readMarker } from './producer-checks.ts';
 import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
 import type { TransactionalBatch, Verification } from './verification.ts';
 
@@ -121,6 +121,12 @@ export class ProducerState {
       addsPartition,
       nowMs,
     );
+  }
+
+  /** Whether the batch's transaction is ongoing in this log, or has been verified with the coordinator. */
+  isVerified(batch: TransactionalBatch): boolean {
+    const entry = this.#producers.get(integerKey(batch.producerId));
+    return isInTransaction(entry, batch) || this.#checks.verifications.get(batch)?.isVerified === true;
   }
 
   /** Checks a batch before the leader appends it at `offset`. See `ProducerChecks.check`. */

@@ -20,6 +20,9 @@ export interface WaitingAppendsOptions<A> {
   readonly enqueue: (task: Task) => void;
 }
 
+/** If one of the resumed appends has to wait again, all those behind it return to the line, so their number is limited. */
+const RESUMED_AT_ONCE = 256;
+
 export class WaitingAppends<A extends Append> {
   readonly #options: WaitingAppendsOptions<A>;
   /** In arrival order. All of them are older than the appends in the work queue. */
@@ -68,11 +71,16 @@ export class WaitingAppends<A extends Append> {
     this.#isQueued = false;
     const ready = this.#urgent.filter((each) => this.#isReady(each));
     this.#urgent = this.#urgent.filter((each) => !this.#isReady(each));
-    while (this.#line.length > 0 && this.#isReady(this.#line.at(0)!)) ready.push(this.#line.shift()!);
+    while (ready.length < RESUMED_AT_ONCE && this.#isNextReady) ready.push(this.#line.shift()!);
     this.#returning = [];
     await this.#options.appendAll(ready);
     for (const append of this.#returning.reverse()) this.#line.unshift(append);
     this.#returning = undefined;
+    if (this.#isNextReady) this.wake();
+  }
+
+  get #isNextReady(): boolean {
+    return this.#line.length > 0 && this.#isReady(this.#line.at(0)!);
   }
 
   #isReady(append: A): boolean {
