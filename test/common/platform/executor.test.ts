@@ -235,11 +235,17 @@ it.each([false, true])(
   'the executor schedules queued jobs round-robin across clients (large jobs: %s)',
   async (isLarge) => {
     const executor = workers({ threads: 1 });
+    // Leave only the spare thread, so that the jobs finish in the order in which they start.
+    const { words, open, holding } = latch();
+    const held = executor.run(hold, words, { client: 'bob' });
+    await holding(1);
     const finished: string[] = [];
     const clients = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'];
     await Promise.all(
       clients.map((client) => executor.run(double, 1, { client, isLarge }).then(() => finished.push(client))),
     );
+    open();
+    await held;
     expect(finished.indexOf('alice')).toBeLessThanOrEqual(2);
   },
 );
