@@ -137,13 +137,14 @@ export function checkSourceBatch(batch: BatchView): number {
   }
   if (!isCompressedLegacy(batch)) return sizeInBytes;
   try {
+    if (sizeInBytes > MAX_LEGACY_BYTES) throw new KafkaError('INVALID_RECORD', `it has ${sizeInBytes} bytes`);
     const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
     const isOrdered = messages.every(({ offset }, at) => offset < (messages[at + 1]?.offset ?? lastOffset + 1));
     if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid))
       throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
     return messages.reduce(
       (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
-      0,
+      sizeInBytes,
     );
   } catch (cause) {
     if (!(cause instanceof KafkaError)) throw cause;

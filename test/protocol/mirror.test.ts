@@ -46,6 +46,16 @@ test.each([
   expect(() => copied(deltas.map(recordAt), { magic: 1 })).toThrow('refusing to copy the legacy message');
 });
 
+test('a legacy message that is far larger than its content is refused without decompressing it', () => {
+  const small = buildLegacy([recordAt(0)], { magic: 1, compression: 'gzip' });
+  const padded = Buffer.concat([small, Buffer.alloc(3 * 1024 ** 2)]);
+  padded.writeInt32BE(padded.length - 12, 8);
+  const source = allBatches(padded);
+  const decoded = vi.spyOn(source[0]!, 'legacyMessages');
+  expect(() => [...mirrorAppends(source, 0)]).toThrow('refusing to copy the legacy message');
+  expect(decoded).not.toHaveBeenCalled();
+});
+
 test('large legacy messages are converted one per append, at the fastest gzip level', () => {
   const large = [{ ...recordAt(0), value: Buffer.alloc(1024 ** 2) }];
   const wrappers = [0, 1].map((baseOffset) => buildLegacy(large, { magic: 1, compression: 'gzip', baseOffset }));

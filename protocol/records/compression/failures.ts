@@ -1,5 +1,11 @@
 import { KafkaError } from '../../errors.ts';
 
+/**
+ * Each frame or block has a fixed cost in time and memory, which a limit on the output does not cover. Clients write one
+ * zstd frame per batch, and snappy blocks of at least 1 KiB.
+ */
+export const MAX_SMALL_PIECES = 1000;
+
 /** The error for data that the codec cannot decompress. */
 export function corrupt(codec: string, what: string, cause?: unknown): KafkaError {
   return new KafkaError('INVALID_RECORD', `the ${codec} data ${what}`, cause === undefined ? undefined : { cause });

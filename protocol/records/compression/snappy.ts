@@ -3,7 +3,7 @@
  * reads raw snappy, which some clients write.
  */
 import { nativeOr } from '../package-require.ts';
-import { corrupt, tooLarge } from './failures.ts';
+import { corrupt, MAX_SMALL_PIECES, tooLarge } from './failures.ts';
 import { compressSnappyBlock, decompressSnappyBlock } from './portable-blocks.ts';
 
 interface Snappy {
@@ -67,6 +67,7 @@ function isHeader(data: Buffer, at: number): boolean {
 function splitBlocks(data: Buffer): Buffer[] {
   const blocks: Buffer[] = [];
   let at = HEADER.length;
+  let total = 0;
   while (at < data.length) {
     if (isHeader(data, at)) {
       at += HEADER.length; // Several snappy streams may be concatenated, so skip the header of the next one.
@@ -75,7 +76,9 @@ function splitBlocks(data: Buffer): Buffer[] {
     const left = data.length - at - 4;
     const length = left < 0 ? -1 : data.readInt32BE(at);
     if (length < 0 || length > left) throw corrupt('snappy', `is truncated in the block at byte ${at}`);
-    blocks.push(data.subarray(at + 4, at + 4 + length));
+    const block = data.subarray(at + 4, at + 4 + length);
+    total += uncompressedBytes(block);
+    if (blocks.push(block) > MAX_SMALL_PIECES + total / 512) throw corrupt('snappy', 'has too many small blocks');
     at += 4 + length;
   }
   return blocks;

@@ -2,7 +2,7 @@
  * Determines where each zstd frame (RFC 8878) ends and how large its decompressed content can be, without decompressing
  * it. A frame header is not required to declare either value.
  */
-import { corrupt } from './failures.ts';
+import { corrupt, MAX_SMALL_PIECES } from './failures.ts';
 
 const FRAME_MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
@@ -29,7 +29,7 @@ export interface ZstdFrame {
 
 /**
  * Returns all zstd frames in `data`, except skippable frames. Throws `INVALID_RECORD` if `data` contains anything other
- * than zstd frames.
+ * than zstd frames, or more than 1,000 of them.
  */
 export function zstdFrames(data: Buffer): ZstdFrame[] {
   const frames: ZstdFrame[] = [];
@@ -38,7 +38,7 @@ export function zstdFrames(data: Buffer): ZstdFrame[] {
     const magic = at + 4 <= data.length ? data.readUInt32LE(at) : 0;
     if (magic === FRAME_MAGIC) {
       const frame = walkFrame(data, at);
-      frames.push(frame);
+      if (frames.push(frame) > MAX_SMALL_PIECES) throw corrupt('zstd', 'has too many frames');
       at = frame.end;
     } else if ((magic & SKIPPABLE_MASK) >>> 0 === SKIPPABLE_MAGIC && at + 8 <= data.length) {
       at += 8 + data.readUInt32LE(at + 4);

@@ -296,3 +296,18 @@ describe('zstd', () => {
     expect(() => compress('zstd', text, { level })).toThrowError(expect.objectContaining({ error: 'INVALID_CONFIG' }));
   });
 });
+
+describe('padding that expands to almost nothing', () => {
+  const one = Buffer.from('a');
+
+  it.each(['zstd', 'snappy'] as const)('%s data may have 1,000 tiny frames or blocks, but not more', (codec) => {
+    const repeated = (count: number) => Buffer.concat(Array(count).fill(compress(codec, one)));
+    expect(decompress(codec, repeated(1000)).toString()).toBe('a'.repeat(1000));
+    expect(() => decompress(codec, repeated(1010))).toThrow(/too many/);
+  });
+
+  it("snappy data may have any number of blocks of snappy-java's smallest size", () => {
+    const blocks = Buffer.concat(Array(3000).fill(compress('snappy', Buffer.alloc(1024))));
+    expect(decompress('snappy', blocks)).toHaveLength(3000 * 1024);
+  });
+});
