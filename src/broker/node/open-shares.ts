@@ -1,5 +1,6 @@
 /** Wires the share partitions to the rest of the broker. */
 
+import { KeyedMutex } from '../../common/async/mutex.ts';
 import { TurnBudget } from '../../common/async/scheduler.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -55,6 +56,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       stats: new ShareStats(),
       runs: new FairPool(config.samsaCoordinatorMaxStateBytes / STATE_BYTES_PER_RUN),
       errors: new FairPool(config.samsaCoordinatorMaxStateBytes * ERRORS_FRACTION),
+      lookups: new KeyedMutex(),
       turns: new TurnBudget(clock),
     },
   });

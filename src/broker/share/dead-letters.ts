@@ -35,7 +35,7 @@ import type { Partition } from '../replication/partition.ts';
 import type { DeadLetterBudget } from './dead-letter-budget.ts';
 import { readLogs } from './log-read.ts';
 import type { DeadRecords, SharePorts } from './share-ports.ts';
-import { mayHaveRecord } from './sparse-batches.ts';
+import { isMalformed, mayHaveRecord } from './sparse-batches.ts';
 import type { Run } from './window.ts';
 
 const ENABLE = 'errors.deadletterqueue.group.enable';
@@ -380,7 +380,7 @@ async function readOriginals(
       storedBytesEach: batch.sizeInBytes / Math.max(batch.count, 1),
     };
   } catch (error) {
-    if (error instanceof KafkaError) return unreadable();
+    if (error instanceof KafkaError) return isMalformed(error) ? unreadable() : unknown(offset + 1);
     throw error;
   } finally {
     release();

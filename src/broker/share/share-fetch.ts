@@ -56,6 +56,10 @@ interface LocatedRead extends LogRead {
   readonly stretches?: readonly (Stretch | undefined)[];
 }
 
+function stepsOf(plan: readonly Planned[], { reads }: LogRead) {
+  return plan.map(({ next }, i) => stretchAt(reads[i]!.data, next.fetchOffset));
+}
+
 export class ShareFetch extends SyncPromise<ShareFetchResult> {
   readonly #shares: readonly SharePartition[];
   readonly #options: ShareFetchOptions;
@@ -152,8 +156,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const raw = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
-    const read = isPromise(raw) ? raw.then((late) => this.#locate(plan, late)) : this.#locate(plan, raw);
+    const readPlan = () => readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
+    const locate = (found: LogRead) => this.#locate(plan, found, readPlan);
+    const raw = readPlan();
+    const read = isPromise(raw) ? raw.then(locate) : locate(raw);
     const isFull = left <= 0;
     if (!isPromise(read)) {
       this.#take(plan, read, isFull);
@@ -164,26 +170,48 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       for (const end of reservations) end();
     };
     read
-      .then((late) => this.#ports.turns.call(plan[0]!.share.group.owner, () => this.#take(plan, late, isFull)))
+      .then((late) =>
+        this.#ports.turns.call(plan[0]!.share.group.owner, () =>
+          late === undefined ? this.resolve(this.#result) : this.#take(plan, late, isFull),
+        ),
+      )
       .then(endReservations, (error) => {
         endReservations();
         this.reject(error);
       });
   }
 
-  /** Only one sparse batch is decompressed at a time. */
-  #locate(plan: readonly Planned[], read: LogRead): LocatedRead | Promise<LocatedRead> {
-    const steps = plan.map(({ next }, i) => stretchAt(read.reads[i]!.data, next.fetchOffset));
-    if (steps.every((step) => step === undefined)) return read;
-    const locate = async (): Promise<LocatedRead> => {
-      const stretches = [];
-      for (const step of steps) {
-        if (step !== undefined) await nextTurn(this.#ports.clock);
-        stretches.push(await step?.(this.#ports.excerpt));
-      }
-      return { ...read, stretches };
-    };
-    return locate();
+  /**
+   * No quota covers the decompression of sparse batches, so each client has one lookup at a time. A fetch that has to
+   * wait gives up its read and repeats it later. It resolves with undefined if its session has ended by then.
+   */
+  #locate(
+    plan: readonly Planned[],
+    read: LogRead,
+    readAgain: () => LogRead | PromiseLike<LogRead>,
+  ): LocatedRead | Promise<LocatedRead | undefined> {
+    if (stepsOf(plan, read).every((step) => step === undefined)) return read;
+    const { lookups } = this.#ports;
+    const { client, mayAcquire } = this.#options;
+    // The callback must not refer to `read`, which would keep the records in memory while it waits.
+    const kept = lookups.isLocked(client) ? undefined : read;
+    if (kept === undefined) read.release();
+    return lookups.run(client, async () => {
+      const held = kept ?? (mayAcquire() ? await readAgain() : undefined);
+      return held && this.#lookUp(plan, held);
+    });
+  }
+
+  async #lookUp(plan: readonly Planned[], read: LogRead): Promise<LocatedRead> {
+    const { clock, excerpt } = this.#ports;
+    const { client, mayAcquire } = this.#options;
+    const stretches = [];
+    for (const step of stepsOf(plan, read)) {
+      if (step !== undefined) await nextTurn(clock);
+      if (!mayAcquire()) break;
+      stretches.push(await step?.((batch, limits) => excerpt(batch, limits, client)));
+    }
+    return { ...read, stretches };
   }
 
   #take(plan: readonly Planned[], { reads, release, stretches }: LocatedRead, isFull: boolean): void {

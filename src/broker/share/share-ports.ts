@@ -1,5 +1,6 @@
 /** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
+import type { KeyedMutex } from '../../common/async/mutex.ts';
 import type { TurnBudget } from '../../common/async/scheduler.ts';
 import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -34,6 +35,8 @@ export const ERRORS_FRACTION = 1 / 8;
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly excerpt: Excerpt;
+  /** Held for a client while one of its fetches looks for records in sparse batches. */
+  readonly lookups: KeyedMutex;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
   /** Resolves when the records are in the group's dead-letter topic. Rejects if all attempts fail. */

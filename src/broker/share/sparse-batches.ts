@@ -13,6 +13,11 @@ import type { FoundBatch } from './acquisition.ts';
 const MAX_GAP = 1000;
 /** A larger record is not extracted, because only its offset matters. */
 const MAX_RECORD_BYTES = 64 * 1024;
+/**
+ * A higher record count is not trusted, because nothing verifies it in a mirrored batch. Compression shrinks an empty
+ * record to a little under one byte.
+ */
+const MAX_RECORDS_PER_BYTE = 16;
 const MALFORMED: readonly ErrorName[] = ['INVALID_RECORD', 'CORRUPT_MESSAGE'];
 
 /** The next offsets of a sparse batch: either a gap, or a record and the offsets that follow it. */
@@ -20,7 +25,14 @@ export type Stretch = Omit<FoundBatch, 'view'>;
 
 function isSparse(batch: BatchView): boolean {
   if (batch.magic < 2 || batch.count <= 0) return false;
-  return batch.nextOffset - batch.baseOffset > Math.min(batch.count, batch.sizeInBytes) + MAX_GAP;
+  return (
+    batch.nextOffset - batch.baseOffset > Math.min(batch.count, batch.sizeInBytes * MAX_RECORDS_PER_BYTE) + MAX_GAP
+  );
+}
+
+/** Whether an excerpt failed because the batch cannot be decoded. After any other failure, a client may still read it. */
+export function isMalformed(failure: unknown): boolean {
+  return failure instanceof KafkaError && MALFORMED.includes(failure.error);
 }
 
 /** Whether a batch that cannot be decoded may have a record at `offset`. It is assumed to have one per byte at most. */
@@ -53,9 +65,9 @@ async function findStretch(batch: BatchView, fromOffset: number, excerpt: Excerp
     if (record === undefined || record.offset > batch.lastOffset) return gapUntil(part.nextOffset);
     return recordAt(Math.max(record.offset, fromOffset));
   } catch (failure) {
-    // After any other failure, a client may still be able to read the record.
-    const isMalformed = failure instanceof KafkaError && MALFORMED.includes(failure.error);
-    return isMalformed && !mayHaveRecord(batch, fromOffset) ? gapUntil(batch.nextOffset) : recordAt(fromOffset);
+    return isMalformed(failure) && !mayHaveRecord(batch, fromOffset)
+      ? gapUntil(batch.nextOffset)
+      : recordAt(fromOffset);
   }
 }
 

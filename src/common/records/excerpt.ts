@@ -41,9 +41,9 @@ export interface ExcerptLimits {
 /**
  * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
  * many records as the limits allow, and always covers at least one offset. The next read must start at the end offset of
- * the returned batch.
+ * the returned batch. For `client`, see `RunOptions.client`.
  */
-export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
+export type Excerpt = (batch: Buffer, limits: ExcerptLimits, client?: string) => Promise<Buffer>;
 
 export interface ExcerptInput extends ExcerptLimits {
   /** A single record batch. */
@@ -125,12 +125,12 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
 
 /** Returns the function that in-process clients use to extract the requested records from a batch. */
 export function excerptsBy(executor: Executor): Excerpt {
-  return async (records, limits) => {
+  return async (records, limits, client) => {
     const input = { records, ...limits };
     const isPlain = allBatches(records)[0]!.compression === 'none';
     const { buffer, byteOffset, byteLength } = isPlain
       ? excerpt.run(input)
-      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor)));
+      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, undefined, client)));
     return Buffer.from(buffer, byteOffset, byteLength);
   };
 }

@@ -1,12 +1,14 @@
 /** A batch from compaction, a mirror or an archive can span far more offsets than it has records. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { allBatches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { COUNT } from '../../../protocol/records/layout.ts';
 import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../../../src/admin/mirror/partition-writer.ts';
 import { acquire, foundBatches } from '../../../src/broker/share/acquisition.ts';
+import { stretchAt } from '../../../src/broker/share/sparse-batches.ts';
 import { RecordState, sizeOf, Window } from '../../../src/broker/share/window.ts';
+import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { excerpt } from '../../../src/common/records/excerpt.ts';
 import { REJECT } from '../../support/share-member.ts';
 import { GROUP, Scene } from './scene.ts';
@@ -20,8 +22,8 @@ function sparse(offsets: readonly number[], lastOffsetDelta: number, value = Buf
   return buildBatch(records, { lastOffsetDelta, compression: 'gzip' });
 }
 
-/** Lets the group consume a restored topic that has these batches, and reject all that it receives. */
-async function rejectAll(scene: Scene, batches: Buffer): Promise<string[]> {
+/** Lets the group consume a restored topic that has these batches. */
+async function restore(scene: Scene, batches: Buffer): Promise<void> {
   const topic = 'restored';
   await scene.createTopic(DLQ, ENABLED);
   await scene.configure({ 'errors.deadletterqueue.topic.name': DLQ });
@@ -31,6 +33,11 @@ async function rejectAll(scene: Scene, batches: Buffer): Promise<string[]> {
   await promoteTopics(scene.client, [topic]);
   scene.topicId = (await scene.client.topic(topic)).topicId;
   await scene.initialize(1, 0, GROUP);
+}
+
+/** Restores these batches, and rejects all that the group receives. */
+async function rejectAll(scene: Scene, batches: Buffer): Promise<string[]> {
+  await restore(scene, batches);
   const member = await scene.member();
   const taken: string[] = [];
   for (let range = await member.take({ maxWaitMs: 1000 }); range !== '' && taken.length < 5; ) {
@@ -90,3 +97,53 @@ it('an oversized record fails only the excerpt that starts at its offset', () =>
   expect([gap!.count, gap!.nextOffset]).toEqual([0, 700]);
   expect(() => excerpt.run({ ...limits, fromOffset: 700 })).toThrow('offset 700');
 });
+
+it('a batch without gaps needs no lookup, even if it has more records than bytes', () => {
+  const batch = sparse([0], 1199);
+  batch.writeInt32BE(1200, COUNT);
+  // This recomputes the checksum.
+  allBatches(batch)[0]!.setProducerId(-1);
+  expect(stretchAt({ records: [batch] } as never, 0)).toBeUndefined();
+});
+
+it('a client has one lookup at a time, and its other fetches wait or end with their connection', () =>
+  Scene.of({}, async (scene) => {
+    await restore(scene, sparse([0], SPAN, Buffer.alloc(300_000)));
+    const clients: (string | undefined)[] = [];
+    let resume = (): void => {};
+    const resumed = new Promise<void>((resolve) => {
+      resume = resolve;
+    });
+    const { run } = InlineExecutor.prototype;
+    const spy = vi.spyOn(InlineExecutor.prototype, 'run');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(async function (this: InlineExecutor, job, input, options) {
+      if (job.name === 'excerpt' && clients.push(options?.client)) await resumed;
+      return run.call(this, job, input, options);
+    });
+    const start = async (group: string, host: string) => {
+      const member = await scene.otherGroup(group, {}, host);
+      const taken = member.take({ maxWaitMs: 1000 }).catch(() => 'closed');
+      await scene.world.sleep(100);
+      return { member, taken };
+    };
+    const fetches = [];
+    for (const group of ['a', 'b', 'c']) fetches.push(await start(group, 'one'));
+    fetches.push(await start('d', 'other'));
+    expect(clients).toHaveLength(2);
+    expect(clients[0]).not.toBe(clients[1]);
+    fetches[1]!.member.link.close();
+    await scene.world.sleep(100);
+    resume();
+    expect(await Promise.all(fetches.map(({ taken }) => taken))).toEqual(['0-999#1', 'closed', '0-999#1', '0-999#1']);
+    expect(clients).toHaveLength(3);
+  }));
+
+it('a record that is too large to copy gets a dead letter behind a gap, and so do the records after it', () =>
+  Scene.of({}, async (scene) => {
+    const values = [Buffer.alloc(1_500_000), Buffer.from('job'), Buffer.from('job')];
+    const records = values.map((value, i) => ({ timestamp: 0, key: null, value, offsetDelta: 50_000 + i }));
+    await rejectAll(scene, buildBatch(records, { lastOffsetDelta: 50_002, compression: 'gzip' }));
+    await scene.world.sleep(1000);
+    expect(await letteredOffsets(scene)).toEqual([50_000, 50_001, 50_002]);
+  }));
