@@ -11,7 +11,9 @@ const MAX_RATIO = 1032;
 /** Decompresses gzip data. If it consists of several concatenated gzip members, all of them are read, as in Java. */
 export function decompressGzip(data: Buffer, maxBytes: number): Buffer {
   try {
-    const chunkSize = Math.max(Math.min(claimedBytes(data), maxBytes, data.length * MAX_RATIO) + 1, MIN_CHUNK_BYTES);
+    // The sender chooses the trailer. Chunks that are no smaller than the input limit their number to `MAX_RATIO`.
+    const expectedBytes = Math.min(Math.max(claimedBytes(data), data.length), data.length * MAX_RATIO);
+    const chunkSize = Math.max(Math.min(expectedBytes, maxBytes) + 1, MIN_CHUNK_BYTES);
     return process.getBuiltinModule('node:zlib').gunzipSync(data, { maxOutputLength: maxBytes, chunkSize });
   } catch (failure) {
     if (isTooLarge(failure)) throw tooLarge('gzip', maxBytes);

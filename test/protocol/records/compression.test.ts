@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decompressLz4Block } from '../../../protocol/records/compression/lz4-block.ts';
 import { xxhash32 } from '../../../protocol/records/compression/xxhash32.ts';
 import { nodeZstd } from '../../../protocol/records/compression/zstd.ts';
@@ -310,4 +310,13 @@ describe('padding that expands to almost nothing', () => {
     const blocks = Buffer.concat(Array(3000).fill(compress('snappy', Buffer.alloc(1024))));
     expect(decompress('snappy', blocks)).toHaveLength(3000 * 1024);
   });
+});
+
+it('a gzip trailer that understates the size does not make zlib allocate millions of chunks', () => {
+  const members = Buffer.concat([zlib.gzipSync(Buffer.alloc(8 * 1024 ** 2)), zlib.gzipSync('a')]);
+  const concat = vi.spyOn(Buffer, 'concat');
+  onTestFinished(() => concat.mockRestore());
+  expect(decompress('gzip', members).length).toBe(8 * 1024 ** 2 + 1);
+  // Deflate expands its input 1,032 times at most.
+  expect(Math.max(...concat.mock.calls.map(([chunks]) => chunks.length))).toBeLessThanOrEqual(1033);
 });
