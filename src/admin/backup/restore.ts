@@ -415,7 +415,10 @@ function selectTargets(
   const names = new Set<string>();
   const advice = 'divide the topics with --topics';
   new CopyBudget(total, 'partitions', advice).charge({ entries: size, chars: 0 });
-  const filled = selected.flatMap(({ partitions }) => partitions).filter(({ segments }) => segments.length > 0);
+  // A partition without segments still gets an empty batch, to reach its end offset.
+  const filled = selected
+    .flatMap(({ partitions }) => partitions)
+    .filter(({ segments, endOffset }) => segments.length > 0 || endOffset > 0);
   new CopyBudget(total, 'partitions with records', advice).charge({ entries: filled.length, chars: 0 });
   const budget = new CopyBudget(total, 'topic configs', advice);
   for (const { source: from, topic } of targets) {

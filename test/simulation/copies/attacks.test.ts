@@ -1257,14 +1257,14 @@ it('a backup leaves out a topic that is deleted before its offsets are read', as
   expect(notCopied).toContain('brief was deleted during the backup');
 });
 
-it('a restore charges more for partitions that have records', async () => {
+it.each([{}, { segments: [] }])('a restore charges more for partitions that are not empty: %j', async (change) => {
   const { world, old, fresh } = await start();
   await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
   await world.finish(new Producer(old.cluster).send('orders', [{ value: 'a' }]));
   const archive = new Archive(world.bucket);
   const backup = await world.finish(archive.readBackup((await world.backUp(old)).id!));
   const orders = backup.topics.find(({ name }) => name === 'orders')!;
-  const topics = [{ ...orders, partitions: Array(14_000).fill(orders.partitions[0]) }];
+  const topics = [{ ...orders, partitions: Array(14_000).fill({ ...orders.partitions[0], ...change }) }];
   await world.finish(archive.writeBackup({ ...backup, topics }));
   await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow(/partitions with records.* 330 MB/);
 });
