@@ -158,9 +158,12 @@ export class LeaderProgress {
       .sort((a, b) => this.#endOffset(b) - this.#endOffset(a));
   }
 
-  /** @param originMs the wall-clock time that corresponds to monotonic time 0, used to convert timestamps */
-  describe(voters: Voters, leaderEnd: number, nowMs: number, originMs = 0) {
-    const timestamp = (ms = -1): number => (ms < 0 ? -1 : originMs + ms);
+  /**
+   * @param originMs the approximate wall-clock time at monotonic time 0, used to convert timestamps
+   * @param wallClockMs no timestamp is later than this, because `kafka-metadata-quorum` fails on one in the future
+   */
+  describe(voters: Voters, leaderEnd: number, nowMs: number, originMs = 0, wallClockMs = originMs + nowMs) {
+    const timestamp = (ms = -1): number => (ms < 0 ? -1 : Math.min(originMs + ms, wallClockMs));
     const description = (key: ReplicaKey): ReplicaDescription => {
       if (key.id === this.#local.id) {
         return {

@@ -200,7 +200,13 @@ export class RaftRequests {
     return {
       ...core.view(),
       highWatermark: state.progress.highWatermark ?? -1,
-      ...state.progress.describe(core.voters, core.nextOffset, core.nowMs, this.#wallClockOrigin()),
+      ...state.progress.describe(
+        core.voters,
+        core.nextOffset,
+        core.nowMs,
+        this.#wallClockOrigin(),
+        core.options.clock.now(),
+      ),
       nodes: core.voters,
     };
   }

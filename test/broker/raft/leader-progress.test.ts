@@ -107,6 +107,13 @@ describe('a leader', () => {
     expect(earlier.observers).toEqual([]);
   });
 
+  it('reports no timestamp in the future if the wall clock has fallen behind a little', () => {
+    const progress = leader();
+    progress.fetched(key(2), 15, 15, 1100, voters(1, 2));
+    const described = progress.describe(voters(1, 2), 15, 1300, 5000, 6290);
+    expect(described.voters.map(({ lastFetchTimestamp }) => lastFetchTimestamp)).toEqual([6290, 6100]);
+  });
+
   it('reports when a replica was last caught up, for DescribeQuorum', () => {
     const progress = leader();
     progress.fetched(key(4), 12, 15, 1100, voters(1));
