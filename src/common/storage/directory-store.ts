@@ -19,6 +19,18 @@ import {
 /** The suffix of a file that is still being written. */
 const UNFINISHED = '.part';
 
+/**
+ * A file name has at most 255 bytes, but the folder of a topic has up to 272 characters. Such a folder is stored as two
+ * nested ones, of which the outer ends in `+`.
+ */
+function toPath(key: string): string {
+  return key.replace(/(?<=^|\/)[^/]{254}(?=[^/]{2})/g, '$&+/');
+}
+
+function toKey(path: string): string {
+  return path.replace(/(?<=^|\/)([^/]{254})\+\//g, '$1');
+}
+
 const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
 const DENIED = ['denied', "Grant the broker's user read and write access there"] as const;
 const OTHER = ['failed', 'Check that the directory is mounted and accessible'] as const;
@@ -129,33 +141,36 @@ export class DirectoryStore implements Store {
   ): AsyncGenerator<StoredObject> {
     const listing = <T>(step: Promise<T>) => this.#explained(`list ${prefix}`, step.catch(ignoreMissing));
     await listing(this.#refuseLinks(prefix));
-    const folders = [prefix.slice(0, prefix.lastIndexOf('/') + 1)];
+    const start = toPath(prefix);
+    const folders = [start.slice(0, start.lastIndexOf('/') + 1)];
     for (const folder of folders) {
       signal?.throwIfAborted();
       for (const { name, isDirectory } of (await listing(this.#fs.list(this.#pathOf(folder)))) ?? []) {
-        const key = folder + name;
-        if (!key.startsWith(prefix)) continue;
-        if (isDirectory) folders.push(`${key}/`);
+        const path = folder + name;
+        if (!path.startsWith(start)) continue;
+        if (isDirectory) folders.push(`${path}/`);
         if (isDirectory || !matches(name)) continue;
-        const stat = await listing(this.#fs.stat(this.#pathOf(key)));
-        if (stat !== undefined) yield { key, sizeBytes: stat.size };
+        const stat = await listing(this.#fs.stat(this.#pathOf(path)));
+        if (stat !== undefined) yield { key: toKey(path), sizeBytes: stat.size };
       }
     }
   }
 
   /** Anyone who can write to the directory could otherwise have files elsewhere read, replaced or deleted. */
   async #refuseLinks(key: string): Promise<void> {
-    for (const { index } of key.matchAll(/\//g)) {
-      const folder = key.slice(0, index);
+    const path = toPath(key);
+    for (const { index } of path.matchAll(/\//g)) {
+      const folder = path.slice(0, index);
       if (!(await this.#fs.isLink(this.#pathOf(folder)))) continue;
       throw new StoreError('invalid', `${folder} in ${this.name} is a symbolic link; replace it with a directory`);
     }
   }
 
   #pathOf(key: string): string {
-    if (key.split(/[\\/]/).includes('..'))
+    const path = toPath(key);
+    if (path.split(/[\\/]/).includes('..'))
       throw new StoreError('invalid', `the key ${key} points outside ${this.name}`);
-    return join(this.#root, key, '.');
+    return join(this.#root, path, '.');
   }
 
   async #explained<T>(action: string, step: Promise<T>): Promise<T> {
