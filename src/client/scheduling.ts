@@ -1,12 +1,12 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
 import { ErrorCode } from '../../protocol/errors.ts';
 import { CANCEL_HEADER, SCHEDULED_COUNT_TIMESTAMP } from '../../protocol/scheduling.ts';
-import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 import type { Message } from './messages.ts';
-import { listOffsets } from './offsets.ts';
+import { listOffsets, listOffsetsOnce } from './offsets.ts';
 
 /** Parses a delayed message's ID (see `scheduleId`) into its parts. Throws a `TypeError` if the ID is invalid. */
 function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
@@ -38,13 +38,8 @@ export async function cancelScheduled(
 
 /** Whether the partition's leader is a Samsa broker rather than an Apache Kafka broker. */
 export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promise<boolean> {
-  return countsAt(cluster, [partition]).then((counts) => counts.length > 0);
-}
-
-/** Counts the scheduled messages in each partition, except those whose leader is an Apache Kafka broker. */
-async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<number[]> {
-  const counts = await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP, undefined, 'UNSUPPORTED_VERSION');
-  return [...counts.values()];
+  const counts = listOffsets(cluster, [partition], SCHEDULED_COUNT_TIMESTAMP, undefined, 'UNSUPPORTED_VERSION');
+  return counts.then(({ size }) => size > 0);
 }
 
 /**
@@ -52,11 +47,24 @@ async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[])
  * hidden by ACLs, or partitions whose leader is an Apache Kafka broker.
  */
 export async function scheduledCount(cluster: Cluster, topics: readonly string[]): Promise<number> {
-  const metadata = await cluster.retrying(() => cluster.metadata(topics));
-  const partitions = metadata.topics
-    .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
-    .flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
+  const counts = new Map<string, number>();
+  // Each attempt lists the partitions again, because a topic may have been deleted since the last one.
+  await cluster.retrying(async () => {
+    const left = (await cluster.metadata(topics)).topics
+      .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+      .flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
+      )
+      .filter((each) => !counts.has(partitionName(each)));
+    const { found, failure } = await listOffsetsOnce(
+      cluster,
+      left,
+      SCHEDULED_COUNT_TIMESTAMP,
+      undefined,
+      'UNSUPPORTED_VERSION',
     );
-  return (await countsAt(cluster, partitions)).reduce((sum, count) => sum + Math.max(count, 0), 0);
+    for (const [name, count] of found) counts.set(name, count);
+    if (failure !== undefined) throw failure;
+  });
+  return [...counts.values()].reduce((sum, count) => sum + Math.max(count, 0), 0);
 }

@@ -1,5 +1,6 @@
 /** Mirrors, backups and restores report problems before they change anything, and account for what they left out. */
-import { expect, it, onTestFinished } from 'vitest';
+
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { listBackups, verify } from '../../../src/admin/backup/maintenance.ts';
 import { readGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { describeMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
@@ -7,6 +8,7 @@ import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
 import { Producer } from '../../../src/client/producer.ts';
+import { scheduledCount } from '../../../src/client/scheduling.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { imageOf } from '../broker-cluster.ts';
@@ -159,4 +161,16 @@ it('a promotion names the records that the source receives while it runs', async
   isWriting = false;
   await world.finish(writing);
   expect(notCopied[0]).toMatch(/left behind: orders-0 from offset \d+/);
+});
+
+it('a topic that is deleted while delayed messages are counted does not hold up the count', async () => {
+  const world = new Sites(1);
+  const site = await world.open();
+  await world.createQueue(site);
+  await world.finish(site.jobs.add('later', { delayMs: 600_000 }));
+  await world.finish(ensureTopic(site.cluster, { name: 'gone' }));
+  const stale = await world.finish(site.cluster.metadata(['jobs', 'gone']));
+  await world.deleteTopic(site, 'gone');
+  vi.spyOn(site.cluster, 'metadata').mockResolvedValueOnce(stale);
+  expect(await world.finish(scheduledCount(site.cluster, ['jobs', 'gone']))).toBe(1);
 });
