@@ -78,14 +78,19 @@ export interface RestoreSource {
   readonly warnings: readonly string[];
 }
 
-/** Yields a partition's batches from `fromOffset` on, a chunk at a time. Progress is counted in stored bytes. */
+/**
+ * Yields a partition's batches from `fromOffset` to its end offset, a chunk at a time. Progress is counted in stored
+ * bytes.
+ */
 export async function* readBatches(
-  { segments }: SourcePartition,
+  { segments, endOffset }: SourcePartition,
   fromOffset: number,
   advance: Advance,
   signal: AbortSignal,
 ): AsyncGenerator<BatchView[]> {
   let offset = fromOffset;
+  // The base offset of a legacy message is expensive to read.
+  const isBeforeEnd = (batch: BatchView) => batch.nextOffset <= endOffset || batch.baseOffset < endOffset;
   for (const segment of segments) {
     if (segment.nextOffset <= offset) {
       advance(segment.sizeBytes, 0);
@@ -93,7 +98,7 @@ export async function* readBatches(
     }
     for await (const bytes of segment.read(signal)) {
       signal.throwIfAborted();
-      yield [...batches(bytes)].filter(({ nextOffset }) => nextOffset > offset);
+      yield [...batches(bytes)].filter((batch) => batch.nextOffset > offset && isBeforeEnd(batch));
       advance(bytes.length);
     }
     offset = segment.nextOffset;

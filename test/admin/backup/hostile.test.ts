@@ -89,3 +89,26 @@ test('a restore and verify repeat what a backup left out, without its control ch
     expect(stderr).not.toContain('\x1b');
   }
 });
+
+test('a topic with the longest name can be backed up to a directory, verified, pruned and restored', async () => {
+  const [directory, topic] = [temporaryDirectory(), 'x'.repeat(249)];
+  const { broker, json } = await startNode({ topics: { [topic]: 1 } });
+  await broker.produce(topic, { value: 'a' });
+  await json('backup', '--to', directory);
+  expect(await json('backup', '--to', directory)).toMatchObject({ warnings: [], copiedBytes: 0 });
+  const fresh = await startNode();
+  await fresh.json('backup', 'prune', directory, '--keep', '1');
+  await fresh.json('restore', '--from', directory);
+  expect(await fresh.read(topic)).toEqual(['0:0:a']);
+});
+
+test("batches after a partition's declared end offset are not restored", async () => {
+  const directory = temporaryDirectory();
+  const { broker, json } = await startNode({ topics: { orders: 1 } });
+  for (const value of ['a', 'b']) await broker.produce('orders', { value });
+  await json('backup', '--to', directory);
+  editBackup(directory, (backup) => JSON.stringify(backup).replace('"endOffset":2', '"endOffset":1'));
+  const fresh = await startNode();
+  await fresh.json('restore', '--from', directory);
+  expect(await fresh.read('orders')).toEqual(['0:0:a']);
+});
