@@ -1,6 +1,6 @@
 import { Writer } from '../wire/writer.ts';
 import type { BatchView } from './batch.ts';
-import { type CompressionType, compress, compressionCode } from './compression.ts';
+import { type CompressionType, compress, compressionCode, DEFAULT_MAX_DECOMPRESSED_BYTES } from './compression.ts';
 import { crc32c } from './crc32c.ts';
 import {
   ATTRIBUTES,
@@ -23,7 +23,8 @@ import {
   NO_TIMESTAMP,
   type TimestampType,
 } from './record.ts';
-import { writeRecord } from './record-codec.ts';
+import { varintSize, varlongSize, writeRecord } from './record-codec.ts';
+import { RecordCursor } from './record-cursor.ts';
 
 /**
  * The header fields and compression of a new batch.
@@ -79,7 +80,54 @@ export function buildBatches(groups: readonly Iterable<NewRecord>[], options: Ba
 
 /** Encodes a batch's header and records. The size and checksum are not set yet. */
 function batchParts(newRecords: Iterable<NewRecord>, options: BatchOptions): Buffer[] {
-  const body = writeRecords(newRecords, options.deleteHorizonMs ?? null);
+  return partsOf(writeRecords(newRecords, options.deleteHorizonMs ?? null), options);
+}
+
+/**
+ * @internal Builds a batch from some records of another, with a single copy of their bytes. Timestamps are stored
+ * relative to the delete horizon or the first record, so each record can grow by ten bytes. If the result would then be
+ * too large to decompress, it keeps the base timestamp and the delete horizon of `batch` instead.
+ * @param body the decompressed records of `batch`
+ * @param isKept 1 at the index of each record to keep, of which there must be at least one
+ */
+export function buildFiltered(batch: BatchView, body: Buffer, isKept: Uint8Array, options: BatchOptions): Buffer {
+  const fixed = batch.timestampType === 'LogAppendTime' ? batch.exactMaxTimestamp : undefined;
+  const forEachKept = (visit: (cursor: RecordCursor, timestamp: number | bigint) => void): void => {
+    for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+      if (isKept[cursor.index] === 1) visit(cursor, fixed ?? cursor.timestamp);
+    }
+  };
+  const sizeOf = (cursor: RecordCursor, delta: number | bigint): number =>
+    1 + varlongSize(delta) + cursor.end - cursor.offsetDeltaAt;
+  let base: number | bigint | null = options.deleteHorizonMs ?? null;
+  let maxTimestamp: number | bigint = NO_TIMESTAMP;
+  let [count, bytes] = [0, 0];
+  forEachKept((cursor, timestamp) => {
+    base ??= timestamp;
+    if (timestamp > maxTimestamp) maxTimestamp = timestamp;
+    const size = sizeOf(cursor, timestampDelta(timestamp, base));
+    bytes += varintSize(size) + size;
+    count++;
+  });
+  const fits = bytes <= Math.max(DEFAULT_MAX_DECOMPRESSED_BYTES, body.length);
+  if (!fits && count === batch.count) return batch.bytes();
+  const baseTimestamp = fits ? base! : batch.exactBaseTimestamp;
+  const writer = new Writer(fits ? bytes : body.length);
+  forEachKept((cursor, timestamp) => {
+    if (fits) {
+      const delta = timestampDelta(timestamp, baseTimestamp);
+      writer.varint(sizeOf(cursor, delta));
+      writer.int8(0);
+      writer.varlong(delta);
+    }
+    writer.copy(body, fits ? cursor.offsetDeltaAt : cursor.start, cursor.end);
+  });
+  const { lastOffsetDelta, deleteHorizonMs } = batch;
+  const written = { buffers: writer.buffers(), count, lastOffsetDelta, baseTimestamp, maxTimestamp };
+  return sealed(Buffer.concat(partsOf(written, fits ? options : { ...options, deleteHorizonMs })));
+}
+
+function partsOf(body: WrittenRecords, options: BatchOptions): Buffer[] {
   const compression = body.count === 0 ? 'none' : (options.compression ?? 'none');
 
   const writer = new Writer(BATCH_HEADER_BYTES);
@@ -99,8 +147,9 @@ function batchParts(newRecords: Iterable<NewRecord>, options: BatchOptions): Buf
   const header = writer.toBuffer();
 
   const level = options.level === undefined ? {} : { level: options.level };
-  const stored = compression === 'none' ? body.buffers : [compress(compression, Buffer.concat(body.buffers), level)];
-  return [header, ...stored];
+  const { buffers } = body;
+  if (compression === 'none') return [header, ...buffers];
+  return [header, compress(compression, buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers), level)];
 }
 
 /**

@@ -57,9 +57,9 @@ export interface DecompressOptions {
 /**
  * The default limit on a batch's decompressed size. A 1 MiB batch (the default `message.max.bytes`) can expand to a
  * gigabyte, but real batches stay far below this limit, because clients cap the batch size before compression.
- * Decompressing can take twice this much memory.
+ * Decompressing can take twice this much memory, and rewriting a batch four times (ADR 0032).
  */
-export const DEFAULT_MAX_DECOMPRESSED_BYTES = 192 * 1024 * 1024;
+export const DEFAULT_MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 
 export function compress(type: CompressionType, data: Buffer, options: CompressOptions = {}): Buffer {
   switch (type) {

@@ -188,11 +188,11 @@ function nullableSize(bytes: Buffer | null): number {
   return bytes === null ? 1 : varintSize(bytes.length) + bytes.length;
 }
 
-function varintSize(value: number): number {
+export function varintSize(value: number): number {
   return uvarintSize(((value << 1) ^ (value >> 31)) >>> 0);
 }
 
-function varlongSize(value: number | bigint): number {
+export function varlongSize(value: number | bigint): number {
   if (typeof value === 'number' && value >= -0x40000000 && value <= 0x3fffffff) return varintSize(value);
   const exact = BigInt(value);
   let bits = BigInt.asUintN(64, (exact << 1n) ^ (exact >> 63n));

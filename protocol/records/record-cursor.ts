@@ -178,6 +178,11 @@ export class RecordCursor {
     return this.#bytes[this.#headersAt] !== 0;
   }
 
+  /** @internal The position of the current record's offset delta, which follows its timestamp delta. */
+  get offsetDeltaAt(): number {
+    return skipVarint(this.#bytes, skipVarint(this.#bytes, this.start) + 1);
+  }
+
   /** The current record's size, as given by its size prefix. */
   get sizeInBytes(): number {
     return this.end - skipVarint(this.#bytes, this.start);

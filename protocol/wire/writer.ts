@@ -199,6 +199,12 @@ export class Writer {
     }
   }
 
+  /** @internal Copies a range of bytes into the output, however long it is. */
+  copy(source: Buffer, start: number, end: number): void {
+    const at = this.#reserve(end - start);
+    source.copy(this.#chunk, at, start, end);
+  }
+
   #appendPart(part: MessagePart): void {
     this.#cut();
     this.#finished.push(part);

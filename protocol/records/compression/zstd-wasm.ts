@@ -45,8 +45,11 @@ interface ZstdModule {
 
 /** The value that zstd returns when the output buffer is too small (`ZSTD_error_dstSize_tooSmall`). */
 const TARGET_TOO_SMALL = -70;
-/** WebAssembly memory never shrinks, so a module whose memory exceeds this size is discarded after the call. */
-const KEEP_MEMORY_BYTES = 64 * 1024 * 1024;
+/**
+ * WebAssembly memory never shrinks, so a module whose memory exceeds this size is discarded after the call. Batches
+ * within the default limit need less, because discarded modules add up until they are garbage collected.
+ */
+const KEEP_MEMORY_BYTES = 192 * 1024 * 1024;
 
 export function wasmZstd(): Zstd {
   let loaded: ZstdModule | undefined;

@@ -3,7 +3,6 @@
  * Kafka's `FileLogInputStream`, but it reports corruption instead of throwing.
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
-import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
 import type { ByteSource } from './byte-source.ts';
 
 export interface FoundBatch {
@@ -29,7 +28,7 @@ const FRAME_BYTES = 17;
 const MIN_LENGTH = 14;
 /** Header size of a legacy message, including its timestamp. */
 const LEGACY_HEADER_BYTES = 26;
-const MAX_BATCH_BYTES = DEFAULT_MAX_DECOMPRESSED_BYTES;
+const MAX_BATCH_BYTES = 192 * 1024 ** 2;
 
 export function* walkBatches(source: ByteSource, start: number, end = source.size): Generator<FoundBatch, WalkEnd> {
   let position = start;

@@ -54,14 +54,14 @@ describe('a compressed batch', () => {
 
   it('is rejected if it expands too far to be converted within the memory limit', async () => {
     const { log } = await openLog({ compressionType: 'lz4' }, { executor: new WatchedExecutor() });
-    await expect(append(log, compressed(KIB * KIB, {}, 81))).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+    await expect(append(log, compressed(KIB * KIB, {}, 65))).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
   });
 
   it('is rejected if its decompressed size exceeds the largest decompression limit', async () => {
     const { log } = await openLog({}, { executor: new WatchedExecutor() });
     const tooLarge = compressed(KIB);
     const part = gzipSync(Buffer.alloc(KIB * KIB));
-    const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 193 }, () => part)]);
+    const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 65 }, () => part)]);
     sent.writeInt32BE(sent.length - 12, 8);
     // The timestamp does not matter; setting it recomputes the batch's checksum.
     new BatchView(sent).setMaxTimestamp('CreateTime', NOW);

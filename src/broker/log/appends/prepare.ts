@@ -5,7 +5,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
 import { withCodec } from '../../../../protocol/records/builder.ts';
-import { type CompressionType, compress } from '../../../../protocol/records/compression.ts';
+import { type CompressionType, compress, DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../../protocol/records/compression.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';
@@ -18,8 +18,6 @@ export interface PrepareRules extends RecordRules {
   readonly roomBytes?: number | undefined;
 }
 
-/** How far a batch may expand if it has to be converted, which can take five times that much memory. */
-const MAX_CONVERTED_BYTES = 80 * 1024 ** 2;
 /**
  * The highest compression levels for records above a size, largest size first. They keep a conversion to about three
  * seconds. At level 22, zstd would also need 700 MB for its tables.
@@ -149,8 +147,9 @@ function levelFor(target: CompressionType, bytes: number, config: LogConfig): nu
 }
 
 function convert(batch: BatchView, target: CompressionType, body: Buffer, { config, name }: PrepareRules): Buffer {
-  if (body.length > Math.max(MAX_CONVERTED_BYTES, batch.sizeInBytes)) {
-    const excess = `it decompresses to more than ${MAX_CONVERTED_BYTES} bytes`;
+  // Only an uncompressed batch can be this large. Once compressed, it could not be compacted or searched.
+  if (body.length > DEFAULT_MAX_DECOMPRESSED_BYTES) {
+    const excess = `its records have more than ${DEFAULT_MAX_DECOMPRESSED_BYTES} bytes`;
     throw new KafkaError('MESSAGE_TOO_LARGE', `cannot convert a batch to the compression.type of ${name}: ${excess}`);
   }
   const level = levelFor(target, body.length, config);

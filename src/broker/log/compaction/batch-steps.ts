@@ -12,7 +12,7 @@ import {
   records,
   recordsIn,
 } from '../../../../protocol/records/batch.ts';
-import { type BatchOptions, buildBatch } from '../../../../protocol/records/builder.ts';
+import { type BatchOptions, buildBatch, buildFiltered } from '../../../../protocol/records/builder.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
@@ -21,7 +21,7 @@ import type { TransactionTracker } from './transaction-tracker.ts';
 /** The number of records processed between yields (about 0.5 ms of work). */
 const RECORDS_PER_STEP = 256;
 /** A few kilobytes of a compressed batch can hold millions of headers, which take gigabytes once decoded. */
-const MAX_DECODED_HEADERS = 1000;
+const MAX_DECODED_HEADERS = 0;
 
 export interface IndexOptions {
   readonly map: OffsetMap;
@@ -117,7 +117,8 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
   const needsHorizon = deleteHorizonMs === null && (hasTombstones || (isControl && isObsolete));
   const horizonMs = needsHorizon ? horizonAfter(options) : deleteHorizonMs;
   if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
-  return rebuilt(batch, () => keptOf(read(), isKept), horizonMs);
+  const header = rebuiltHeaderOf(batch, horizonMs);
+  return body === null ? converted(() => keptOf(read(), isKept), header) : buildFiltered(batch, body, isKept, header);
 }
 
 /** Returns the decompressed records, or null for the legacy message formats (magic 0 and 1). */
@@ -165,16 +166,20 @@ function horizonAfter({ nowMs, deleteRetentionMs }: FilterOptions): number | nul
   return Number.isSafeInteger(horizonMs) ? horizonMs : null;
 }
 
-function rebuilt(batch: BatchView, kept: () => Iterable<Record>, deleteHorizonMs: number | null): Buffer {
-  const range = batch.magic < 2 ? rangeOf(kept()) : batch;
-  return buildBatch(withDeltas(kept(), range.baseOffset), {
+function rebuiltHeaderOf(batch: BatchView, deleteHorizonMs: number | null): BatchOptions {
+  return {
     ...headerOf(batch),
-    baseOffset: range.baseOffset,
-    lastOffsetDelta: range.lastOffset - range.baseOffset,
+    baseOffset: batch.baseOffset,
     compression: batch.compression,
     deleteHorizonMs,
     ...(batch.timestampType === 'LogAppendTime' ? { maxTimestamp: batch.exactMaxTimestamp } : {}),
-  });
+  };
+}
+
+/** Builds a batch with magic 2 from the retained messages of a legacy message. */
+function converted(kept: () => Iterable<Record>, header: BatchOptions): Buffer {
+  const { baseOffset, lastOffset } = rangeOf(kept());
+  return buildBatch(withDeltas(kept(), baseOffset), { ...header, baseOffset, lastOffsetDelta: lastOffset - baseOffset });
 }
 
 function* withDeltas(all: Iterable<Record>, baseOffset: number): Generator<NewRecord> {

@@ -76,6 +76,9 @@ export const compactionJob: Job<CompactionInput, void> = {
   },
 };
 
+/** The batches of one chunk can be far larger once they have been compressed again. */
+const MAX_UNSENT_BYTES = 1024 ** 2;
+
 type Steps<T> = Generator<Wait | undefined, T>;
 
 class CompactionSteps {
@@ -173,6 +176,7 @@ class CompactionSteps {
   *#filter(options: FilterOptions): Steps<void> {
     const kept: Buffer[] = [];
     const measures: number[] = [];
+    let keptBytes = 0;
     for (const batch of this.#cut.take()) {
       const bytes = yield* filterBatch(batch, options);
       for (const transaction of this.#aborted.splice(0)) yield* this.#response({ type: 'aborted', transaction });
@@ -180,7 +184,15 @@ class CompactionSteps {
       const { lastOffset, maxTimestamp } = new BatchView(bytes);
       measures.push(bytes.length, lastOffset, maxTimestamp);
       kept.push(bytes);
+      keptBytes += bytes.length;
+      if (keptBytes < MAX_UNSENT_BYTES) continue;
+      yield* this.#send(kept.splice(0), measures.splice(0));
+      keptBytes = 0;
     }
+    yield* this.#send(kept, measures);
+  }
+
+  *#send(kept: Buffer[], measures: number[]): Steps<void> {
     if (kept.length === 0) return;
     yield* this.#output.bytes(kept);
     yield* this.#response({ type: 'kept', batches: Float64Array.from(measures) });

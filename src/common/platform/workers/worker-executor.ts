@@ -30,7 +30,7 @@ export interface WorkerExecutorOptions {
 const MAX_THREADS = 4;
 const IDLE_MS = 10_000;
 /**
- * The default heap limit per job. It must be large because, although a 192 MiB batch is stored outside the heap, the
+ * The default heap limit per job. It must be large because, although a 64 MiB batch is stored outside the heap, the
  * records decoded from it are heap objects.
  */
 const MAX_HEAP_MB = 1024;
