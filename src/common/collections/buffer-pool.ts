@@ -5,6 +5,7 @@
  * A buffer that is never released is simply garbage collected. A buffer that is released too early is overwritten while
  * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
  */
+import { freeMemory } from '../platform/free-memory.ts';
 
 /** Smaller buffers are not pooled: Node cuts them from a pool of its own. */
 export const MIN_POOLED_BYTES = 4 * 1024;
@@ -20,7 +21,7 @@ const STEPS_PER_OCTAVE = 4;
 const DEFAULT_MAX_FREE_BYTES = 64 * 1024 * 1024;
 
 export interface BufferPoolOptions {
-  /** The limit on free memory kept for reuse, which is also the largest pooled buffer size. */
+  /** The limit on free memory kept for reuse, which is also the size of the largest buffer that is reused. */
   readonly maxFreeBytes?: number;
   /** Overwrites freed memory with this byte. Tests use it to find memory that was released too early. */
   readonly overwriteFreed?: number;
@@ -53,8 +54,8 @@ export class BufferPool {
 
   /** Returns an uninitialized buffer of the given size. The caller is its only owner. */
   take(bytes: number): Buffer {
-    if (bytes < MIN_POOLED_BYTES || bytes > this.#maxFreeBytes) return Buffer.allocUnsafe(bytes);
-    const memoryBytes = memoryFor(bytes);
+    if (bytes < MIN_POOLED_BYTES) return Buffer.allocUnsafe(bytes);
+    const memoryBytes = bytes > this.#maxFreeBytes ? bytes : memoryFor(bytes);
     let slab = this.#free.get(memoryBytes)?.pop();
     if (slab === undefined) {
       slab = { memory: Buffer.allocUnsafeSlow(memoryBytes), users: 0 };
@@ -102,6 +103,7 @@ export class BufferPool {
     if (this.#overwriteFreed !== undefined) memory.fill(this.#overwriteFreed);
     if (this.#freeBytes + memory.length > this.#maxFreeBytes) {
       this.#slabs.delete(memory.buffer);
+      freeMemory(memory);
       return;
     }
     this.#freeBytes += memory.length;

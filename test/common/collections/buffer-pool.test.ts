@@ -50,6 +50,16 @@ describe('BufferPool', () => {
     expect(pool.take(64 * KIB).buffer).toBe(first.buffer);
   });
 
+  it('frees a buffer that is too large to keep as soon as its last owner has released it', () => {
+    const pool = new BufferPool();
+    const buffer = pool.take(65 * KIB * KIB);
+    pool.retain(buffer);
+    pool.release(buffer);
+    expect(buffer.length).toBe(65 * KIB * KIB);
+    pool.release(buffer);
+    expect([buffer.length, pool.freeBytes]).toEqual([0, 0]);
+  });
+
   it('frees only unused memory when trim() is called', () => {
     const pool = new BufferPool({ overwriteFreed: 0xdd });
     const [used, free] = [pool.take(64 * KIB), pool.take(64 * KIB)];
@@ -63,7 +73,7 @@ describe('BufferPool', () => {
 
   it('ignores the release of a buffer that did not come from the pool, whatever its size', () => {
     const pool = new BufferPool();
-    for (const foreign of [Buffer.from('small'), Buffer.alloc(64 * KIB), pool.take(100), pool.take(65 * KIB * KIB)]) {
+    for (const foreign of [Buffer.from('small'), Buffer.alloc(64 * KIB), pool.take(100)]) {
       expect(pool.owns(foreign)).toBe(false);
       pool.retain(foreign);
       pool.release(foreign);

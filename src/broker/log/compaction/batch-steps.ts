@@ -14,6 +14,7 @@ import {
 } from '../../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch, buildFiltered } from '../../../../protocol/records/builder.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
@@ -41,13 +42,15 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<
   const isAborted = transactions.pass(batch);
   if (!batch.isControl && !isAborted) {
     let count = 0;
-    for (const { key, offset } of recordsOf(batch, bodyOf(batch, maxRecordBytes))) {
+    const body = bodyOf(batch, maxRecordBytes);
+    for (const { key, offset } of recordsOf(batch, body)) {
       if (++count % RECORDS_PER_STEP === 0) yield;
       if (key === null || offset < startOffset) continue;
       if (map.size >= maxKeys) return true;
       if (map.needsGrowth) yield* map.grow();
       map.put(key, offset);
     }
+    free(batch, body);
   }
   if (batch.lastOffset >= startOffset) map.latestOffset = batch.lastOffset;
   return false;
@@ -91,15 +94,28 @@ export interface FilterOptions {
  */
 export function* filterBatch(batch: BatchView, options: FilterOptions): Generator<undefined, Buffer | undefined> {
   const { transactions, lastRecords, highWatermark } = options;
-  const { isControl, deleteHorizonMs } = batch;
+  const { isControl } = batch;
   const isObsolete = transactions.pass(batch);
   const dropsRecords = isObsolete && (!isControl || hasExpired(batch, options));
   const staysEmpty =
     batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
   if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
 
-  // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
   const body = bodyOf(batch, options.maxRecordBytes);
+  const kept = yield* filterRecords(batch, body, isObsolete, options);
+  free(batch, body);
+  return kept ?? (staysEmpty ? emptied(batch) : undefined);
+}
+
+/** Returns undefined if no record is retained. */
+function* filterRecords(
+  batch: BatchView,
+  body: Buffer | null,
+  isObsolete: boolean,
+  options: FilterOptions,
+): Generator<undefined, Buffer | undefined> {
+  const { isControl, deleteHorizonMs } = batch;
+  // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
   const read = (): Generator<Record> => recordsOf(batch, body);
   const isKept = new Uint8Array(Math.max(body === null ? batch.count : Math.min(batch.count, body.length), 0));
   let count = 0;
@@ -113,7 +129,7 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
     keptCount++;
     if (record.value === null) hasTombstones = true;
   }
-  if (keptCount === 0) return staysEmpty ? emptied(batch) : undefined;
+  if (keptCount === 0) return undefined;
   const needsHorizon = deleteHorizonMs === null && (hasTombstones || (isControl && isObsolete));
   const horizonMs = needsHorizon ? horizonAfter(options) : deleteHorizonMs;
   if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
@@ -127,6 +143,11 @@ function bodyOf(batch: BatchView, maxRecordBytes: number): Buffer | null {
   const body = recordBytes(batch);
   checkRecordSizes(batch, body, maxRecordBytes);
   return body;
+}
+
+/** Frees the result of `bodyOf`, unless it is part of the batch, or may belong to the snappy addon. */
+function free({ compression }: BatchView, body: Buffer | null): void {
+  if (body !== null && compression !== 'none' && compression !== 'snappy') freeMemory(body);
 }
 
 function recordsOf(batch: BatchView, body: Buffer | null): Generator<Record> {
@@ -179,7 +200,11 @@ function rebuiltHeaderOf(batch: BatchView, deleteHorizonMs: number | null): Batc
 /** Builds a batch with magic 2 from the retained messages of a legacy message. */
 function converted(kept: () => Iterable<Record>, header: BatchOptions): Buffer {
   const { baseOffset, lastOffset } = rangeOf(kept());
-  return buildBatch(withDeltas(kept(), baseOffset), { ...header, baseOffset, lastOffsetDelta: lastOffset - baseOffset });
+  return buildBatch(withDeltas(kept(), baseOffset), {
+    ...header,
+    baseOffset,
+    lastOffsetDelta: lastOffset - baseOffset,
+  });
 }
 
 function* withDeltas(all: Iterable<Record>, baseOffset: number): Generator<NewRecord> {
