@@ -6,7 +6,7 @@ import type { NameCache } from './name-cache.ts';
  * The maximum number of array elements and tagged fields per reader, far above any real request. Without this limit, a
  * 100 MB frame full of empty strings takes 3 GB and tens of seconds to decode. Kafka applies its limit per array.
  */
-const MAX_ELEMENTS = 1_000_000;
+export const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
 /**

@@ -1,31 +1,29 @@
 import { codec } from '../../../protocol/codec.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { decodeRequestHeader, encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
+import { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
 import { apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
 import { type Message, type VersionRange, versionRange } from '../../../protocol/schema/table.ts';
-import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import { DecodeError, TooManyElements } from '../../../protocol/wire/decode-error.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import { NameCache } from '../../../protocol/wire/name-cache.ts';
-import { Reader } from '../../../protocol/wire/reader.ts';
+import { MAX_ELEMENTS, Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
-import { Mutex } from '../../common/async/mutex.ts';
+import { isPromise } from '../../common/async/sync-promise.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
 import { isForwardable } from '../handlers/table.ts';
+import { ASSURED_ELEMENTS, DecodedMemory } from './decoded-memory.ts';
+import { SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
-import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
+import { ConnectionRequestContext, clientOf, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
 import { type Around, type Request, RunningRequest, Served } from './running-request.ts';
 
-/**
- * Requests with more array elements than this are processed one at a time, because each can use hundreds of megabytes
- * of memory.
- */
-const HUGE_ELEMENTS = 50_000;
-/** A request smaller than this rarely contains more than `HUGE_ELEMENTS` array elements. */
-const HUGE_BYTES = 1024 * 1024;
+/** A request with fewer array elements takes no more memory than any request does, and is not charged for them. */
+const MIN_CHARGED_ELEMENTS = 32;
 
 /** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
 export interface Intercepted<Context = BrokerContext> {
@@ -88,7 +86,7 @@ export class Dispatcher<Context extends ServingContext> {
   readonly #stats: RequestStats;
   readonly #principalOf: PrincipalOf;
   readonly #watchers: Watchers<Context> | undefined;
-  readonly #hugeRequests = new Mutex();
+  readonly #decoded = new DecodedMemory();
 
   constructor(
     handlers: readonly HandlerOf<Context>[],
@@ -130,10 +128,12 @@ export class Dispatcher<Context extends ServingContext> {
     failure ??= this.#limitError(body);
     if (request === undefined) {
       turn.holdNext();
-      const mayBeHuge = frame.length > HUGE_BYTES || body.elementsLeft < -HUGE_ELEMENTS;
-      return this.#serveLarge(served, header, new Reader(frame, start), mayBeHuge, connection, turn, failure);
+      return this.#serveLarge(served, header, frame, start, connection, turn, failure);
     }
-    return this.#serve(served, header, request, 0, frame, connection, turn, failure);
+    const response = this.#serve(served, header, request, 0, frame, connection, turn, failure);
+    const elements = SMALL_REQUEST_ELEMENTS - body.elementsLeft;
+    if (elements < MIN_CHARGED_ELEMENTS || !isPromise(response)) return response;
+    return this.#chargeSmall(response, elements, connection, turn);
   }
 
   /**
@@ -180,28 +180,59 @@ export class Dispatcher<Context extends ServingContext> {
     }
   }
 
+  /** Charges a small request that has not completed yet. */
+  #chargeSmall(response: PromiseLike<FrameResponse>, elements: number, connection: Connection, turn: ResponseTurn) {
+    const client = clientOf(connection, this.#principalOf);
+    if (!this.#decoded.takeSmall(client, elements)) turn.holdNext();
+    return response.then(
+      (value) => {
+        this.#decoded.releaseSmall(client, elements);
+        return value;
+      },
+      (error) => {
+        this.#decoded.releaseSmall(client, elements);
+        throw error;
+      },
+    );
+  }
+
+  /**
+   * Decodes and serves a request once there is room for its elements. Their number is not known in advance, so a request
+   * that exceeds its reservation gives it up, and starts again with a larger one.
+   */
   async #serveLarge(
     served: Served<Context>,
     header: RequestHeader,
-    body: Reader,
-    mayBeHuge: boolean,
+    frame: Buffer,
+    start: number,
     connection: Connection,
     turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
-    // Wait until this request is next in line to respond before taking the lock. Otherwise a client that is not reading
-    // its responses could hold the lock and block other clients.
-    if (mayBeHuge) await turn.comes();
-    const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
-    try {
-      const { request, elements } = await this.#decodeLarge(served, header, body);
-      // If the request turns out not to be huge, release the lock before handling it, because a Fetch may wait a long
-      // time for records.
-      if (elements <= HUGE_ELEMENTS) leaveLine();
-      failure ??= this.#limitError(body);
-      return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
-    } finally {
-      leaveLine();
+    const client = clientOf(connection, this.#principalOf);
+    const isFetch = header.apiKey === fetchRequest.apiKey;
+    for (let allowed = ASSURED_ELEMENTS; ; ) {
+      // Otherwise a client that is not reading its responses could pile up huge ones.
+      if (allowed > ASSURED_ELEMENTS) await turn.comes();
+      // An element takes at least one byte.
+      const reservation = await this.#decoded.reserve(client, isFetch, Math.min(allowed, frame.length));
+      try {
+        const body = new Reader(frame, start);
+        body.elementsLeft = allowed;
+        const decoded = await this.#decodeLarge(served, header, body).catch((error) => {
+          if (!(error instanceof TooManyElements) || allowed === MAX_ELEMENTS) throw error;
+        });
+        if (decoded === undefined) {
+          allowed = Math.min(2 * Math.max(allowed, allowed - body.elementsLeft), MAX_ELEMENTS);
+          continue;
+        }
+        const { request, elements } = decoded;
+        reservation.shrink(elements);
+        failure ??= this.#limitError(body);
+        return await this.#serve(served, header, request, elements, frame, connection, turn, failure);
+      } finally {
+        reservation.shrink(0);
+      }
     }
   }
 

@@ -1,7 +1,7 @@
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import type { Connection, ResponseTurn } from '../../common/net/connection.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
-import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
+import { type ClientSession, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { RequestStats } from './request-stats.ts';
 
@@ -29,6 +29,11 @@ function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
   const principal = principalOf(connection);
   if (connection.securityProtocol === 'SSL') connection.admit(principalName(principal));
   return introduce(connection, principal, null);
+}
+
+/** Returns the `poolClientOf` of a connection's next request. */
+export function clientOf(connection: Connection, principalOf: PrincipalOf): string {
+  return poolClientOf(peerOf(connection, principalOf));
 }
 
 /**

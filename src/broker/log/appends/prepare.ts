@@ -5,7 +5,11 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
 import { withCodec } from '../../../../protocol/records/builder.ts';
-import { type CompressionType, compress, DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../../protocol/records/compression.ts';
+import {
+  type CompressionType,
+  compress,
+  DEFAULT_MAX_DECOMPRESSED_BYTES,
+} from '../../../../protocol/records/compression.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';

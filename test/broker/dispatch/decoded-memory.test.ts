@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest';
+import { encodeRequest } from '../../../protocol/frames.ts';
+import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
+import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
+import type { ServingContext } from '../../../src/broker/handlers/context.ts';
+import type { Handler } from '../../../src/broker/handlers/handler.ts';
+import type { Connection, ResponseTurn } from '../../../src/common/net/connection.ts';
+import type { Clock } from '../../../src/common/platform/clock.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { ANONYMOUS } from '../../../src/common/security/principal.ts';
+
+/** A dispatcher whose requests are parked until `finish` is called. It does all its work in microtasks. */
+function parking() {
+  const parked: { readonly name: string; readonly finish: () => void }[] = [];
+  const handlers = [PRODUCE, FETCH].map((api) => ({
+    request: api[0],
+    response: api[1],
+    access: 'byHandler',
+    pieces: [{ entries: ['none'], responses: ['none'] }],
+    handle: (_: object, { clientId }: { clientId: string }) =>
+      new Promise((resolve) => parked.push({ name: clientId, finish: () => resolve({}) })),
+    failed: () => ({}),
+  })) as unknown as Handler[];
+  const scheduler = { slices: () => ({ run: async (steps: Generator<undefined>) => runToEnd(steps) }) };
+  const broker = { scheduler, authorizer: null } as unknown as ServingContext;
+  const stats = new RequestStats({ monotonic: () => 0 } as Clock);
+  const dispatcher = new Dispatcher<ServingContext>(handlers as never, broker, stats, () => ANONYMOUS);
+  let holds = 0;
+  const turn = { comes: () => true, holdNext: () => void holds++ } as ResponseTurn;
+  const send = (clientHost: string, api: 'produce' | 'fetch', elements: number) => {
+    const header = { apiVersion: 12, correlationId: 1, clientId: `${clientHost} ${api}` };
+    const frame =
+      api === 'fetch'
+        ? encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) })
+        : encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) });
+    return dispatcher.dispatch(frame, { clientHost } as Connection, turn);
+  };
+  const names = async () => {
+    await new Promise(setImmediate);
+    return parked.map(({ name }) => name);
+  };
+  return { send, names, parked, holds: () => holds };
+}
+
+test("a client's large requests wait to be decoded, but its fetches and other clients do not", async () => {
+  const { send, names, parked } = parking();
+  const responses = Array.from({ length: 14 }, () => send('10.0.0.1', 'produce', 49_000));
+  expect(await names()).toHaveLength(10);
+  void send('10.0.0.1', 'fetch', 49_000);
+  void send('10.0.0.2', 'produce', 49_000);
+  expect((await names()).slice(10).sort()).toEqual(['10.0.0.1 fetch', '10.0.0.2 produce']);
+  for (const { finish } of parked.splice(0)) finish();
+  expect(await names()).toHaveLength(4);
+  for (const { finish } of parked) finish();
+  await Promise.all(responses);
+});
+
+test("a parked huge request does not block another client's", async () => {
+  const { send, names } = parking();
+  void send('10.0.0.1', 'produce', 90_000);
+  await names();
+  void send('10.0.0.2', 'fetch', 90_000);
+  expect(await names()).toEqual(['10.0.0.1 produce', '10.0.0.2 fetch']);
+});
+
+test('a client with many elements in parked small requests loses pipelining until they complete', async () => {
+  const { send, parked, holds } = parking();
+  const responses = Array.from({ length: 251 }, () => send('10.0.0.1', 'fetch', 2000));
+  void send('10.0.0.2', 'fetch', 2000);
+  expect(holds()).toBe(1);
+  for (const { finish } of parked) finish();
+  await Promise.all(responses);
+  void send('10.0.0.1', 'fetch', 2000);
+  expect(holds()).toBe(1);
+});
