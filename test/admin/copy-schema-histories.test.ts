@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import type { SchemaScope } from '../../src/admin/copy/schema-selection.ts';
 import { type SchemaSyncPorts, syncSchemas } from '../../src/admin/mirror/schema-sync.ts';
+import { guidOf, type Reference } from '../../src/client/schema-content.ts';
 import type { SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
@@ -12,8 +13,6 @@ import { deleteSubject, deleteVersion } from '../../src/services/schema-registry
 import { RegistryError } from '../../src/services/schema-registry/errors.ts';
 import {
   contextRecord,
-  guidOf,
-  type Reference,
   schemaRecord,
   subjectKey,
   subjectRecord,

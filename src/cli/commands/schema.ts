@@ -5,8 +5,9 @@
 import { extname } from 'node:path';
 import { text as streamText } from 'node:stream/consumers';
 import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import type { Reference } from '../../client/schema-content.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
-import type { Reference, SchemaVersion } from '../../services/schema-registry/store/records.ts';
+import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
 import { ExitCode } from '../exit-code.ts';
 import { choiceOf, Schemas } from './schemas.ts';

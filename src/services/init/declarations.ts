@@ -16,6 +16,7 @@ import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scr
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import type { createAcls } from '../../admin/acls.ts';
 import type { Message } from '../../client/messages.ts';
+import type { SchemaContent } from '../../client/schema-content.ts';
 import type { NewTopic } from '../../client/topics.ts';
 import { InitError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
@@ -24,7 +25,6 @@ import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../http/invalid.ts';
 import { toBytes, toHeaders } from '../http/json-values.ts';
-import type { SchemaContent } from '../schema-registry/store/records.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
 import type { InitAcl, InitSchema, InitState, InitTopic } from './init-state.ts';

@@ -1,40 +1,19 @@
 /**
  * A schema's metadata and rule set, which Confluent calls its data contract. They are interpreted by clients, not by
- * the registry. Both are part of the schema's identity and GUID, so they are stored in canonical form, with defaults
- * filled in and empty members removed.
+ * the registry. This module validates and merges them.
  */
+import {
+  type Metadata,
+  PHASES,
+  type Phase,
+  type Rule,
+  type RuleSet,
+  readMetadata,
+  readRuleSet,
+  textOf,
+} from '../../client/schema-content.ts';
+import { isObject } from '../../common/collections/json-objects.ts';
 import { RegistryError } from './errors.ts';
-import { isObject } from './json-objects.ts';
-
-type Strings = Readonly<Record<string, string>>;
-
-export interface Metadata {
-  /** The tags of each field, keyed by field path. */
-  readonly tags?: Readonly<Record<string, readonly string[]>> | undefined;
-  readonly properties?: Strings | undefined;
-  readonly sensitive?: readonly string[] | undefined;
-}
-
-interface Rule {
-  readonly name: string | undefined;
-  readonly doc: string | undefined;
-  readonly kind: string;
-  readonly mode: string;
-  readonly type: string | undefined;
-  readonly tags: readonly string[] | undefined;
-  readonly params: Strings | undefined;
-  readonly expr: string | undefined;
-  readonly onSuccess: string | undefined;
-  readonly onFailure: string | undefined;
-  readonly disabled: boolean;
-}
-
-const PHASES = ['migrationRules', 'domainRules', 'encodingRules'] as const;
-type Phase = (typeof PHASES)[number];
-
-export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } & {
-  readonly enableAt?: string | undefined;
-};
 
 /**
  * The metadata property that records a schema's version number. Setting it allows the same schema text to be registered
@@ -42,44 +21,6 @@ export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } 
  */
 const VERSION = 'confluent:version';
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,63}$/u;
-
-/** Converts a JSON value to schema metadata. Returns undefined if the value is not an object. */
-export function readMetadata(value: unknown): Metadata | undefined {
-  if (!isObject(value)) return undefined;
-  return {
-    tags: mapOf(value.tags, (each) => setOf(each) ?? []),
-    properties: mapOf(value.properties, textOf),
-    sensitive: setOf(value.sensitive),
-  };
-}
-
-/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
-export function readRuleSet(value: unknown): RuleSet | undefined {
-  if (!isObject(value)) return undefined;
-  const rulesOf = (list: unknown): Rule[] | undefined => (isList(list) ? list.map(readRule) : undefined);
-  return {
-    ...Object.fromEntries(PHASES.map((phase) => [phase, rulesOf(value[phase])])),
-    enableAt: textOf(value.enableAt) || undefined,
-  };
-}
-
-function readRule(value: unknown): Rule {
-  const rule = isObject(value) ? value : {};
-  const text = (name: string): string | undefined => textOf(rule[name]) || undefined;
-  return {
-    name: text('name'),
-    doc: text('doc'),
-    kind: text('kind') ?? 'TRANSFORM',
-    mode: text('mode') ?? 'WRITEREAD',
-    type: text('type'),
-    tags: setOf(rule.tags),
-    params: mapOf(rule.params, textOf),
-    expr: text('expr'),
-    onSuccess: text('onSuccess'),
-    onFailure: text('onFailure'),
-    disabled: text('disabled') === 'true',
-  };
-}
 
 /** Parses a request's metadata. Throws INVALID_REQUEST if `readMetadata` would drop any part of it. */
 export function checkedMetadata(value: unknown): Metadata | undefined {
@@ -121,10 +62,6 @@ function problemOf({ name = '', kind, mode, type, onSuccess, onFailure }: Rule, 
   return hasTwoActions && mode !== modes[2] ? `has two actions, so its mode must be ${modes[2]}` : undefined;
 }
 
-export function rulesOf(ruleSet: RuleSet | undefined): Rule[] {
-  return PHASES.flatMap((phase) => ruleSet?.[phase] ?? []);
-}
-
 /** Merges several layers of metadata key by key. Later layers take precedence. */
 export function mergedMetadata(...layers: (Metadata | undefined)[]): Metadata | undefined {
   const given = layers.filter((each) => each !== undefined);
@@ -163,49 +100,6 @@ export function versionIn(metadata: Metadata | undefined): string | undefined {
  */
 export function withVersion(metadata: Metadata | undefined, version: number | undefined): Metadata | undefined {
   return readMetadata({ ...metadata, properties: { ...metadata?.properties, [VERSION]: version } });
-}
-
-/** Serializes the metadata and rule set for the GUID digest, in the same order as Confluent's registry. */
-export function digestParts(metadata: Metadata | undefined, ruleSet: RuleSet | undefined): string {
-  const FLAG = '\x01';
-  const pairs = (map: Readonly<Record<string, unknown>> = {}): unknown[] =>
-    Object.keys(map)
-      .sort()
-      .map((key) => [key, map[key]]);
-  const ofRule = (rule: Rule): unknown[] => [
-    [rule.name, rule.doc, rule.kind, rule.mode, rule.type, rule.tags, pairs(rule.params)],
-    [rule.expr, rule.onSuccess, rule.onFailure, rule.disabled ? FLAG : ''],
-  ];
-  return [
-    metadata && [FLAG, pairs(metadata.tags), pairs(metadata.properties), metadata.sensitive],
-    ruleSet && [FLAG, rulesOf(ruleSet).map(ofRule), ruleSet.enableAt],
-  ]
-    .flat(6)
-    .join('');
-}
-
-/** Coerces numbers and booleans to strings, as Confluent's registry does. */
-function textOf(value: unknown): string | undefined {
-  return ['string', 'number', 'boolean'].includes(typeof value) ? String(value) : undefined;
-}
-
-function setOf(value: unknown): string[] | undefined {
-  if (!isList(value)) return undefined;
-  // Remove duplicates by sorting instead of using a Set, in which very long strings cause hash collisions (ADR 0075).
-  const sorted = value.flatMap((each) => textOf(each) ?? []).sort();
-  return sorted.filter((each, at) => each !== sorted[at - 1]);
-}
-
-function mapOf<T>(value: unknown, read: (each: unknown) => T | undefined): Record<string, T> | undefined {
-  const entries = Object.entries(isObject(value) ? value : {}).flatMap(([key, given]) => {
-    const each = read(given);
-    return each === undefined ? [] : [[key, each] as const];
-  });
-  return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
-function isList(value: unknown): value is unknown[] {
-  return Array.isArray(value) && value.length > 0;
 }
 
 function isText(value: unknown): boolean {

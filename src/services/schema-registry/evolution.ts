@@ -1,7 +1,9 @@
 /** Checks a new schema against earlier versions, according to the subject's compatibility level. */
+
+import type { SchemaContent } from '../../client/schema-content.ts';
 import { type GivenSchema, type SchemaParser, sourceOf } from './parser.ts';
 import { configIn } from './settings.ts';
-import type { SchemaContent, SchemaVersion } from './store/records.ts';
+import type { SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { compareSchemas, findFields, type SchemaSource } from './tasks.ts';
 

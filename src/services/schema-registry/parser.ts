@@ -3,11 +3,12 @@
  * main thread does not hold them (ADR 0077).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { SchemaContent } from '../../client/schema-content.ts';
 import { MAX_REFERENCES } from '../../client/schemas-topic.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { MAX_DEPTH, type Source } from './formats/format.ts';
-import type { SchemaContent, SchemaVersion } from './store/records.ts';
+import type { SchemaVersion } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
 import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } from './tasks.ts';
 

@@ -1,5 +1,6 @@
 /** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import type { Cluster } from '../../client/cluster.ts';
+import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schema-content.ts';
 import {
   exceedsReferenceLimits,
   MAX_ID,
@@ -8,21 +9,13 @@ import {
 } from '../../client/schemas-topic.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
+import { mergedMetadata, mergedRuleSet, versionIn, withVersion } from './contracts.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { type Candidate, incompatibilities } from './evolution.ts';
 import { type Identities, SchemaParser } from './parser.ts';
 import { inAllContexts, LATEST, subjectNotFound, versionOf } from './queries.ts';
 import { checkWritable, configIn, modeIn, withoutAlias } from './settings.ts';
-import {
-  contextRecord,
-  guidOf,
-  type SchemaContent,
-  type SchemaVersion,
-  schemaKey,
-  schemaRecord,
-  sortedJson,
-} from './store/records.ts';
+import { contextRecord, type SchemaVersion, schemaKey, schemaRecord, sortedJson } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
 import { type Decision, SchemaStore } from './store/store.ts';
 import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';

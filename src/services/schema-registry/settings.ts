@@ -2,9 +2,10 @@
  * Registry configs and modes. Each applies to a scope, which is a subject, a context (such as `:.staging:`), or the
  * default context (the empty name). Unset values are inherited from the scope's context, then from the global context.
  */
+
+import type { JsonObject } from '../../common/collections/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
-import type { JsonObject } from './json-objects.ts';
 import { checkUnreferenced, permanentDeletion, subjectNotFound } from './queries.ts';
 import { type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';

@@ -4,13 +4,14 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
+import { formatGuid } from '../../client/schema-content.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
 import { withoutAlias } from './settings.ts';
-import { formatGuid, type SchemaVersion } from './store/records.ts';
+import type { SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';

@@ -2,8 +2,8 @@
 
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
+import type { JsonObject } from '../../../common/collections/json-objects.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
-import type { JsonObject } from '../../schema-registry/json-objects.ts';
 import {
   configOf,
   deleteConfig,

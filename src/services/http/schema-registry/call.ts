@@ -2,20 +2,15 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { isGuid, isInteger, isReference } from '../../../client/schema-content.ts';
+import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
-import { isObject, type JsonObject } from '../../schema-registry/json-objects.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';
 import { LATEST } from '../../schema-registry/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schema-registry/registry.ts';
 import { withoutAlias } from '../../schema-registry/settings.ts';
-import {
-  isGuid,
-  isInteger,
-  isReference,
-  type SchemaVersion,
-  shownContent,
-} from '../../schema-registry/store/records.ts';
+import { type SchemaVersion, shownContent } from '../../schema-registry/store/records.ts';
 import { type RegistryState, referredSubject } from '../../schema-registry/store/state.ts';
 import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';

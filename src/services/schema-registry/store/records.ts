@@ -1,26 +1,8 @@
 /** The records of `_schemas`, in the format of Confluent's Schema Registry. Keys and values are JSON. */
-import { createHash } from 'node:crypto';
+
+import { guidOf, isInteger, readSchemaContent, type SchemaContent } from '../../../client/schema-content.ts';
 import type { SchemaRecord } from '../../../client/schemas-topic.ts';
-import { digestParts, type Metadata, type RuleSet, readMetadata, readRuleSet } from '../contracts.ts';
-import { isObject, type JsonObject } from '../json-objects.ts';
-
-export interface Reference {
-  /**
-   * The name by which the schema refers to the referenced schema: an Avro type name, a JSON Schema URL, or a Protobuf
-   * import path.
-   */
-  readonly name: string;
-  readonly subject: string;
-  readonly version: number;
-}
-
-export interface SchemaContent {
-  readonly schemaType: string;
-  readonly schema: string;
-  readonly references: readonly Reference[];
-  readonly metadata?: Metadata | undefined;
-  readonly ruleSet?: RuleSet | undefined;
-}
+import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 
 export interface SchemaVersion extends SchemaContent {
   readonly subject: string;
@@ -84,25 +66,6 @@ export function shownContent({ schemaType, references, metadata, ruleSet, schema
   };
 }
 
-/** Computes a schema's GUID as Confluent's registry does: an MD5 digest of its content, formatted as a UUID. */
-export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent): string {
-  const digest = createHash('md5').update(schema);
-  for (const { name, subject, version } of references) {
-    const number = Buffer.alloc(4);
-    number.writeInt32BE(version | 0);
-    digest.update(name).update(subject).update(number);
-  }
-  return formatGuid(digest.update(digestParts(metadata, ruleSet)).digest());
-}
-
-export function isGuid(value: unknown): value is string {
-  return typeof value === 'string' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(value);
-}
-
-export function formatGuid(bytes: Buffer): string {
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-}
-
 /**
  * Serializes a value as JSON with sorted keys, so that equal values produce the same text regardless of property order.
  */
@@ -112,30 +75,10 @@ export function sortedJson(value: unknown): string {
   );
 }
 
-export function isInteger(value: unknown): value is number {
-  return Number.isSafeInteger(value);
-}
-
-export function isReference(value: unknown): value is Reference {
-  return (
-    isObject(value) && typeof value.name === 'string' && typeof value.subject === 'string' && isInteger(value.version)
-  );
-}
-
 /** Converts the value of a SCHEMA record to a schema version. Returns undefined if required fields are missing. */
 export function readSchemaValue(subject: string, version: number, value: JsonObject): SchemaVersion | undefined {
-  const { id, schema, schemaType, metadata, ruleSet, guid, md5, deleted } = value;
-  const references = value.references ?? [];
-  if (!isInteger(id) || typeof schema !== 'string') return undefined;
-  if (!Array.isArray(references) || !references.every(isReference)) return undefined;
-  const content = {
-    schemaType: typeof schemaType === 'string' ? schemaType : 'AVRO',
-    schema,
-    references: references.map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
-    metadata: readMetadata(metadata),
-    ruleSet: readRuleSet(ruleSet),
-  };
-  const digest = typeof md5 === 'string' ? formatGuid(Buffer.from(md5, 'base64')) : undefined;
-  const known = [guid, digest].find(isGuid)?.toLowerCase() ?? guidOf(content);
-  return { ...content, subject, version, id, guid: known, deleted: deleted === true };
+  const { id, deleted } = value;
+  if (!isInteger(id)) return undefined;
+  const content = readSchemaContent(value);
+  return content && { ...content, subject, version, id, deleted: deleted === true };
 }

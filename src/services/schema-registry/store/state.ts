@@ -2,22 +2,14 @@
  * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
  */
 
+import { isInteger, type Reference } from '../../../client/schema-content.ts';
 import { exceedsReferenceLimits } from '../../../client/schemas-topic.ts';
+import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
-import { isObject, type JsonObject } from '../json-objects.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
-import {
-  contextKey,
-  isInteger,
-  type Reference,
-  readSchemaValue,
-  type SchemaVersion,
-  type StoreRecord,
-  schemaKey,
-  subjectKey,
-} from './records.ts';
+import { contextKey, readSchemaValue, type SchemaVersion, type StoreRecord, schemaKey, subjectKey } from './records.ts';
 
 export class RegistryState {
   /**
