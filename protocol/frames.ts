@@ -32,9 +32,18 @@ export function decodeResponse<Res extends Message>(response: Res, apiVersion: n
   return decodeWhole(response, apiVersion, frame.subarray(reader.position));
 }
 
-/** Like `decodeResponse`, but yields wherever the caller may pause, and ignores trailing bytes. */
-export function decodeResponseInSteps<Res extends Message>(response: Res, apiVersion: number, frame: Buffer) {
+/**
+ * Like `decodeResponse`, but yields wherever the caller may pause, and ignores trailing bytes.
+ * @param onStructs receives the length of each array of structs before it is decoded, and may throw to refuse it
+ */
+export function decodeResponseInSteps<Res extends Message>(
+  response: Res,
+  apiVersion: number,
+  frame: Buffer,
+  onStructs: (count: number) => void,
+) {
   const reader = new Reader(frame);
+  reader.onStructs = onStructs;
   codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);
   return codec(response, apiVersion).decodeInSteps(reader);
 }

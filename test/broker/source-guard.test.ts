@@ -26,3 +26,17 @@ test('the leaders of all responses in a round count together with those that are
   await claim(250, 249);
   await expect(claim(0, 1)).rejects.toThrow('more than 250 partition leaders');
 });
+
+test('a response with too many entries is refused before they are decoded', async () => {
+  const clock = new TimerDrivenClock();
+  const guard = new SourceGuard({ clock, scheduler: new Scheduler(clock) });
+  const writer = new Writer();
+  encodeResponseHeader(metadataResponse, VERSION, 0, writer);
+  const topics = [{ name: 't', partitions: Array(150_000).fill({ partitionIndex: 0 }) }];
+  codec(metadataResponse, VERSION).encode({ topics }, writer);
+  // A decoder that reached the end of this frame would fail with another error.
+  const truncated = writer.toBuffer().subarray(0, -2);
+  await expect(guard.decode(metadataResponse, VERSION, truncated, { topics: null })).rejects.toThrow(
+    'the source has sent more than 150000 entries',
+  );
+});

@@ -142,14 +142,23 @@ export class SourceGuard implements ResponseGuard {
       const slices = this.#ports.scheduler.slices().begin();
       // Callers process metadata in one step, so responses that arrive together each get a turn of their own.
       if (isMetadata) await slices.pause();
-      const body = await slices.run(decodeResponseInSteps(response, version, frame));
+      const checkEntries = (count: number): void => {
+        if (count > MAX_RESPONSE_ENTRIES)
+          this.#refuse(`more than ${MAX_RESPONSE_ENTRIES} entries in a ${response.name}`);
+      };
+      // The million elements that the decoder itself allows can take 400 MB.
+      let announced = 0;
+      const onStructs = (count: number): void => {
+        announced += count;
+        checkEntries(announced);
+      };
+      const body = await slices.run(decodeResponseInSteps(response, version, frame, onStructs));
       // A request that names no partitions asks for all of them.
       const maxPartitions = partitionsIn(request) || MAX_RESPONSE_ENTRIES;
       const seen = new Set<string>();
       let [entries, partitions] = [0, 0];
       for (const [field, path] of this.#check(body, '', '')) {
-        if (++entries > MAX_RESPONSE_ENTRIES)
-          this.#refuse(`more than ${MAX_RESPONSE_ENTRIES} entries in a ${response.name}`);
+        checkEntries(++entries);
         if (field === 'partitions' && ++partitions > maxPartitions)
           this.#refuse(`unrequested partitions in a ${response.name}`);
         if (field === 'groups' && response.name === 'ListGroupsResponse' && ++this.#roundGroups > MAX_ROUND_GROUPS)
