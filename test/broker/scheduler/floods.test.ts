@@ -479,6 +479,16 @@ test('no batch is accepted ahead of one that arrived before its partition existe
   expect([await send(1), await send(0), await send(1)]).toEqual([NOT_ENOUGH_REPLICAS, NONE, NONE]);
 });
 
+test('no batch is accepted ahead of one that arrived while its topic was being recreated', async () => {
+  const { broker, send, refuse } = await idempotentProducer();
+  await refuse(0);
+  expect(await send(0)).toBe(NONE);
+  await broker.deleteTopic('jobs');
+  expect(await send(1)).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  await broker.createTopic('jobs');
+  expect([await send(2), await send(1), await send(2)]).toEqual([NOT_ENOUGH_REPLICAS, NONE, NONE]);
+});
+
 test('a producer that abandons a refused batch is not blocked', async () => {
   const { send, refuse } = await idempotentProducer();
   await refuse(0);
