@@ -83,7 +83,8 @@ async function sync(
   selectsTopic: SchemaScope['selectsTopic'],
   fault?: Fault,
 ) {
-  const scope = { selectsTopic, isCopy: (identity: string) => ledger.has(identity), copiesMode: false };
+  const copiesTopic = selectsTopic ?? (() => true);
+  const scope = { selectsTopic, copiesTopic, isCopy: (identity: string) => ledger.has(identity), copiesMode: false };
   const before = to.log.length;
   let hasFailed = false;
   const ports: SchemaSyncPorts = {

@@ -715,10 +715,12 @@ async function restoreSchemas(
 ): Promise<number> {
   if (archived.length === 0) return 0;
   const names = new Set(targets.map(({ source }) => source.name));
+  const restored = new Set(targets.map(({ topic }) => topic.name));
   // A retry must not take the subjects that the first attempt has written for this cluster's own.
   const copied = new Set<string>();
   const scope = {
     selectsTopic: topics.length === 0 ? undefined : (topic: string) => names.has(topic),
+    copiesTopic: (topic: string) => restored.has(topic),
     isCopy: (identity: string) => copied.has(identity),
     copiesMode: true,
   };

@@ -1,11 +1,12 @@
 /**
  * Chooses the records that a mirror or restore appends to another schema registry (ADR 0132). It compares the states of
  * the two registries, so the result does not depend on how either got there, or on what compaction has removed.
- * It never selects a record for one of the destination's own subjects.
+ * It never selects a record for one of the destination's own subjects, or one that a lookup would return in their place.
  */
 
 import { createHash } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { guidOf, readSchemaContent } from '../../client/schema-content.ts';
 import {
   exceedsReferenceLimits,
   HIGHEST_IDS_KEY,
@@ -20,8 +21,10 @@ import { count, someOf } from '../../common/collections/wording.ts';
 import { fieldsOf, shortName } from './schemas.ts';
 
 export interface SchemaScope {
-  /** Whether a topic is copied. Undefined if all topics are. */
+  /** Whether a topic name is selected, even if there is no such topic. Undefined if all names are. */
   readonly selectsTopic: ((topic: string) => boolean) | undefined;
+  /** Whether the destination's topic of this name holds, or is about to hold, the copied records. Default: none does. */
+  readonly copiesTopic?: (topic: string) => boolean;
   /** Whether an earlier selection had this identity among its `copies`, and none has released it since. */
   readonly isCopy: (identity: string) => boolean;
   /** Whether the global mode is copied too. A source is often made read-only for a migration. */
@@ -45,7 +48,7 @@ export interface SchemaSelection {
   readonly conflict: KafkaError | undefined;
   /** Names the subjects with a schema that the selected topics may need, but that cannot be copied. */
   readonly omission: string | undefined;
-  /** Like `omission`, for schemas that would extend one of this cluster's own subjects. Includes the remedy. */
+  /** Like `omission`, for schemas that would extend or shadow this cluster's own. Includes the remedy. */
   readonly withheld: string | undefined;
   /** One sentence for each other kind of record that is left out. */
   readonly notCopied: readonly string[];
@@ -64,6 +67,8 @@ interface Entry {
   readonly identity: string;
   /** The ID and a hash of the schema. Undefined for tombstones and other record types. */
   readonly schema: { readonly id: unknown; readonly content: string } | undefined;
+  /** The GUID, and a hash of all that decoding depends on, including rules. Undefined unless the registry has a schema. */
+  readonly lookup: { readonly guid: string; readonly meaning: string } | undefined;
   readonly references: readonly { readonly subject: string; readonly version: unknown }[];
   /** The subject's context, or the one that a CONTEXT record declares. */
   readonly context: string;
@@ -88,8 +93,9 @@ const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 export function* selectSchemas(
   source: readonly SchemaRecord[],
   destination: readonly SchemaRecord[],
-  { selectsTopic, isCopy, copiesMode, maxRecordBytes = Number.POSITIVE_INFINITY, reservesOnly }: SchemaScope,
+  scope: SchemaScope,
 ): Generator<undefined, SchemaSelection> {
+  const { selectsTopic, isCopy, copiesMode, maxRecordBytes = Number.POSITIVE_INFINITY, reservesOnly } = scope;
   const local = yield* stateOf(yield* entriesOf(destination));
   const fits = ({ key, value }: SchemaRecord) =>
     Buffer.byteLength(key) + Buffer.byteLength(value ?? '') <= maxRecordBytes;
@@ -104,7 +110,8 @@ export function* selectSchemas(
   }
   const versions = [...local.values()].filter(({ schema, subject }) => schema !== undefined && subject !== null);
   const own = yield* withReferences(versions, (subject) => registered.has(subject));
-  const ownContexts = new Set(versions.filter(({ subject }) => own.has(subject!)).map(({ context }) => context));
+  const ownVersions = versions.filter(({ subject }) => own.has(subject!));
+  const ownContexts = new Set(ownVersions.map(({ context }) => context));
   for (const { subject, alias } of local.values()) if (subject !== null && own.has(alias!)) own.add(subject);
 
   const selected = yield* withReferences([...latest.values()], (subject) => isSelected(subject, selectsTopic));
@@ -165,7 +172,8 @@ export function* selectSchemas(
     // Karapace writes an empty value as a tombstone.
     changes.set(slot, { ...entry, record: { key: (current ?? entry).record.key, value: record.value || null } });
   }
-  const withheld = yield* withReferrers(changes, ({ subject }) => own.has(subject!));
+  const shadows = yield* shadowsAmong(changes.values(), ownVersions, local, scope);
+  const withheld = yield* withReferrers(changes, (each) => own.has(each.subject!) || shadows.has(each));
   for (const { slot } of withheld) changes.delete(slot);
   if (conflict !== undefined || reservesOnly) changes.clear();
 
@@ -198,6 +206,11 @@ export function* selectSchemas(
   yield;
   const given = [...sourceIds, ...refusedIds, ...idsOf(entries)].filter(([context]) => selectsContext(context));
   yield;
+  // A copy in another context would shadow a schema that gets the same ID in the default context later.
+  for (const each of changes.values()) {
+    if (isId(each.schema?.id) && uncopiedTopicOf(each, scope) !== undefined) given.push(['.', each.schema.id]);
+    yield;
+  }
   const reserved = highest([...storedIds, ...idsOf(result.values())]);
   yield;
   const raised = [...highest([...given, ...idsOf(versions)])].filter(([name, id]) => id > (reserved.get(name) ?? 0));
@@ -218,7 +231,7 @@ export function* selectSchemas(
     ],
     [
       incomplete.size,
-      `some versions of ${someOf(incomplete)} are not copied, because they would extend this cluster's own subjects, or refer to a version that would`,
+      `some versions of ${someOf(incomplete)} are not copied, because they would extend this cluster's own subjects or could change how its other topics are decoded, or refer to such a version`,
     ],
     [
       settings.size,
@@ -243,7 +256,7 @@ export function* selectSchemas(
     withheld:
       undecodable.size === 0
         ? undefined
-        : `some schemas of ${someOf(undecodable)} are not copied, so consumers cannot decode the records that use them. A copy never extends this cluster's own subjects: import the versions that they lack, or delete those subjects permanently`,
+        : `some schemas of ${someOf(undecodable)} are not copied, so consumers cannot decode the records that use them. A copy never extends or shadows this cluster's own subjects: import the missing versions, copy the topics that they are named after, or delete the own subjects permanently`,
     notCopied: sentences.flatMap(([size, sentence]) => (size > 0 ? [sentence] : [])),
   };
 }
@@ -269,10 +282,16 @@ function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, E
     } else if (state.has(slot)) {
       // A later record has replaced this one.
     } else if (entry.schema && ((entry.isDeleted && isCleared) || version <= clearedUpTo.get(subject)!)) {
-      state.set(slot, { ...entry, schema: undefined, references: [], record: { key: record.key, value: null } });
+      state.set(slot, {
+        ...entry,
+        schema: undefined,
+        lookup: undefined,
+        references: [],
+        record: { key: record.key, value: null },
+      });
     } else if (entry.schema && !entry.isDeleted && version <= deletedUpTo.get(subject)!) {
       const value = JSON.stringify({ ...fieldsOf(record.value!), deleted: true });
-      state.set(slot, { ...entry, record: { key: record.key, value } });
+      state.set(slot, { ...entry, isDeleted: true, record: { key: record.key, value } });
     } else state.set(slot, entry);
   }
   const ordered = new Map<string, Entry>();
@@ -281,6 +300,49 @@ function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, E
     yield;
   }
   return ordered;
+}
+
+/**
+ * Returns the changes that a lookup could return for the records of a topic that is not copied. The registry resolves a
+ * GUID in all contexts, and an ID in the first context where the topic's subject has it, or else in the default one.
+ */
+function* shadowsAmong(
+  changes: Iterable<Entry>,
+  ownVersions: readonly Entry[],
+  local: ReadonlyMap<string, Entry>,
+  scope: SchemaScope,
+): Generator<undefined, Set<Entry>> {
+  const meanings = new Map<string, Set<string | undefined>>();
+  const ownNames = new Set<string>();
+  for (const each of ownVersions) {
+    for (const key of each.lookup ? [idOf(each), each.lookup.guid] : [])
+      getOrInsert(meanings, key, () => new Set()).add(each.lookup!.meaning);
+    ownNames.add(nameOf(each.subject!));
+    yield;
+  }
+  const shadows = new Set<Entry>();
+  for (const each of changes) {
+    yield;
+    const { lookup, context, slot, identity } = each;
+    if (lookup === undefined) continue;
+    const current = local.get(slot);
+    const isKept = current?.identity === identity && JSON.stringify(current.lookup) === JSON.stringify(lookup);
+    // A soft deletion gives no lookup a new result.
+    if (isKept && each.isDeleted) continue;
+    const isTaken = (key: string) => meanings.get(key)?.has(lookup.meaning) === false;
+    const topic = uncopiedTopicOf(each, scope);
+    const hidesDefault = () => scope.selectsTopic?.(topic!) === false || isTaken(idOf({ ...each, context: '.' }));
+    const isFoundByTopic =
+      topic !== undefined && (ownNames.has(nameOf(each.subject!)) || (context !== '.' && hidesDefault()));
+    if (isFoundByTopic || isTaken(idOf(each)) || isTaken(lookup.guid)) shadows.add(each);
+  }
+  return shadows;
+}
+
+/** Returns the topic whose deserializers look up IDs under the entry's subject, unless that topic is copied. */
+function uncopiedTopicOf({ subject }: Entry, { copiesTopic }: SchemaScope): string | undefined {
+  const topic = /^(.+)-(?:key|value)$/.exec(nameOf(subject ?? ''))?.[1];
+  return topic === undefined || copiesTopic?.(topic) ? undefined : topic;
 }
 
 /** Returns the subjects that still have a schema among the refused records, and all valid IDs in those records. */
@@ -397,7 +459,7 @@ function* checkContexts(known: ReadonlySet<string>, copied: readonly string[]): 
  * record, or has a custom name.
  */
 function isSelected(subject: string, selectsTopic: SchemaScope['selectsTopic']): boolean {
-  const name = QUALIFIED.exec(subject)?.[2] ?? subject;
+  const name = nameOf(subject);
   const [topic, suffix] = [name.slice(0, name.lastIndexOf('-')), name.slice(name.lastIndexOf('-') + 1)];
   // Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name.
   const isOfTopic = name.includes('-') && (suffix === 'key' || suffix === 'value' || suffix.includes('.'));
@@ -487,6 +549,7 @@ function entryOf(record: SchemaRecord): Entry[] {
         isDeleted: value.deleted === true,
         identity: hashOf([slot, isVersion ? [value.id, value.schema] : record.value]),
         schema: isVersion && record.value ? { id: value.id, content: content() } : undefined,
+        lookup: isVersion ? lookupOf(value, context) : undefined,
         references: references.flatMap((each) => {
           const target = subjectOf(Object(each).subject, context);
           return target === null ? [] : { subject: target, version: Object(each).version };
@@ -501,12 +564,25 @@ function entryOf(record: SchemaRecord): Entry[] {
   }
 }
 
+function lookupOf(value: Fields, context: string): Entry['lookup'] {
+  const content = readSchemaContent(value);
+  if (content === undefined) return undefined;
+  const { guid, schemaType, schema, references } = content;
+  // The same text can refer to other schemas in another context.
+  const targets = references.map(({ name, subject, version }) => [name, subjectOf(subject, context), version]);
+  return { guid, meaning: hashOf([schemaType, schema, targets, guidOf(content)]) };
+}
+
 function slotOf(type: unknown, scope: string | [context: string], version: unknown): string {
   return JSON.stringify([type, scope, version]);
 }
 
 function hashOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('base64');
+}
+
+function nameOf(subject: string): string {
+  return QUALIFIED.exec(subject)?.[2] ?? subject;
 }
 
 export function contextOf(subject: string): string {

@@ -26,7 +26,7 @@ import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topic
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
-import { syncGroups } from './group-sync.ts';
+import { renewOffsets, syncGroups } from './group-sync.ts';
 import { Ledger } from './ledger.ts';
 import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
 import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
@@ -40,6 +40,8 @@ const DIVIDE = 'divide the topics among several mirrors with --topics';
 const MAX_START_OFFSETS = 2000;
 /** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
 const REFUSAL_MS = 60_000;
+/** How often copied offsets are committed again within their retention period. */
+const RENEWALS_PER_RETENTION = 10;
 /** The default of `max.message.bytes`, and the most that a batch adds to its only record. */
 const [DEFAULT_BATCH_BYTES, BATCH_OVERHEAD_BYTES] = [1_048_588, 100];
 
@@ -79,9 +81,10 @@ export class MetadataSync {
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
-  /** The result of the last schema sync, which holds for as long as the registries' end offsets and batch limit do. */
+  #renewedAtMs = Number.NEGATIVE_INFINITY;
+  /** The result of the last schema sync, which holds while the registries' end offsets, batch limit and topics do. */
   #schemas:
-    | ({ readonly endOffsets: string; readonly subjects: number } & Pick<
+    | ({ readonly endOffsets: string; readonly topics: string; readonly subjects: number } & Pick<
         SchemaSelection,
         'notCopied' | 'omission' | 'withheld'
       >)
@@ -135,7 +138,9 @@ export class MetadataSync {
     await copyAcls(ResourceType.TOPIC, [...this.#ownTopics(), ...added], (topic) => foreign.has(topic));
     const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
-    if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic, result));
+    const copiedTopics = new Set([...this.#ownTopics(), ...added]);
+    if (definition.schemasTopic !== null)
+      await attempt('schemas', this.#syncSchemas(definition.schemasTopic, copiedTopics, result));
     else await this.#reserveSchemaIds(SCHEMAS_TOPIC, result);
     const slices = source.ports.scheduler?.slices().begin();
     for (const topic of topics) {
@@ -175,6 +180,18 @@ export class MetadataSync {
       );
     }
     return result;
+  }
+
+  /**
+   * Keeps the copied offsets from expiring, so that most of their retention period is left at a promotion. It does not
+   * need the source, which may be down until a forced promotion. Do not call it during `run`, whose writes it could undo.
+   */
+  async renewOffsets(retentionMs: number): Promise<void> {
+    const { destination } = this.#options;
+    const nowMs = destination.ports.clock.monotonic();
+    if (this.#ledger.adopts || nowMs - this.#renewedAtMs < retentionMs / RENEWALS_PER_RETENTION) return;
+    await renewOffsets(destination, this.#ledger, new Set(this.#ownTopics()));
+    this.#renewedAtMs = nowMs;
   }
 
   /** Whether the source has deleted a mirrored topic, so that there is nothing left to copy. */
@@ -311,7 +328,11 @@ export class MetadataSync {
     }
   }
 
-  async #syncSchemas(topic: string, { problems, notes, copied }: SyncResult): Promise<void> {
+  async #syncSchemas(
+    topic: string,
+    copiedTopics: ReadonlySet<string>,
+    { problems, notes, copied }: SyncResult,
+  ): Promise<void> {
     const { source, destination, localSchemasTopic, definition, localTopic } = this.#options;
     const sourceEnd = await endOffsetOf(source, topic);
     if (sourceEnd === undefined) {
@@ -327,7 +348,8 @@ export class MetadataSync {
       if (isTooLarge(failure)) await this.#reserveSchemaIds(topic, { notes });
       throw failure;
     }
-    if (endOffsets !== this.#schemas?.endOffsets) {
+    const topics = [...copiedTopics].sort().join();
+    if (endOffsets !== this.#schemas?.endOffsets || topics !== this.#schemas.topics) {
       const refuse = (failure: KafkaError): void => {
         this.#refusal = { endOffsets, untilMs: clock.monotonic() + REFUSAL_MS, failure };
       };
@@ -335,6 +357,7 @@ export class MetadataSync {
       const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
       const scope = {
         selectsTopic: isWhole ? undefined : selectsTopic(definition, this.#ownTopics()),
+        copiesTopic: (name: string) => copiedTopics.has(name),
         // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
         isCopy: (identity: string) => ledger.hasSchema(identity),
         copiesMode: false,
@@ -358,7 +381,7 @@ export class MetadataSync {
         refuse(conflict);
         throw conflict;
       }
-      this.#schemas = { endOffsets, subjects: subjects.length, notCopied, omission, withheld };
+      this.#schemas = { endOffsets, topics, subjects: subjects.length, notCopied, omission, withheld };
     }
     const { notCopied, omission, withheld } = this.#schemas;
     notes.push(...notCopied);

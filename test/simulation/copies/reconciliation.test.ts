@@ -24,6 +24,7 @@ import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../..
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import { versionsWithId } from '../../../src/services/schema-registry/queries.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 import { AUTHORIZER, type Site, Sites } from './sites.ts';
 
@@ -626,3 +627,64 @@ it.each([
     expect(await world.finish(readSchemas(fresh.cluster))).toContainEqual(wanted);
   },
 );
+
+it.each(['mirror', 'restore'])(
+  'a %s of all topics does not choose the schema of a topic that the source lacks',
+  async (how) => {
+    const { world, old, fresh } = await start();
+    await register(world, fresh, [schema('com.acme.Payment', 1)]);
+    await register(world, old, [
+      record({ keytype: 'CONTEXT', tenant: 'default', context: '.x', magic: 0 }, { context: '.x' }),
+      schema(':.x:payments-value', 1, { schema: '"long"' }),
+      schema(':.x:orders-value', 1, { schema: '"long"' }),
+    ]);
+    await (how === 'mirror' ? world.mirror(old, fresh) : world.backUp(old));
+    await (how === 'mirror' ? world.run(8000) : world.restore(fresh));
+    const resolved = async () => {
+      const state = new RegistryState();
+      for (const each of await world.finish(readSchemas(fresh.cluster))) state.apply(each, 0);
+      return ['payments-value', 'orders-value'].map((subject) => versionsWithId(state, 1, subject)[0]!.schema);
+    };
+    expect(await resolved()).toEqual(['"int"', '"long"']);
+    if (how === 'restore') return;
+    await world.finish(ensureTopic(old.cluster, { name: 'payments' }));
+    await world.run(8000);
+    expect(await resolved()).toEqual(['"long"', '"long"']);
+  },
+);
+
+async function startWithShortRetention() {
+  const world = new Sites(1);
+  const retention = { 'offsets.retention.minutes': '2', 'offsets.retention.check.interval.ms': '1000' };
+  const [old, fresh] = [await world.open(), await world.open(retention)];
+  await world.finish(new Producer(old.cluster).send('orders', Array(100).fill({ value: 'a' })));
+  await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 20 }]));
+  await world.mirror(old, fresh);
+  await world.run(8000);
+  const offsets = async () =>
+    (await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).map(
+      ({ group, offset }) => `${group}=${offset}`,
+    );
+  return { world, old, fresh, offsets };
+}
+
+it.each([false, true])(
+  'copied offsets have most of their retention left after a promotion (forced: %s)',
+  async (force) => {
+    const { world, fresh, offsets } = await startWithShortRetention();
+    await world.run(90_000);
+    await world.promote(fresh, { force });
+    await world.run(95_000);
+    expect(await offsets()).toEqual(['billing=20']);
+    await world.run(30_000);
+    expect(await offsets()).toEqual([]);
+  },
+);
+
+it("copied offsets do not expire while the source is down, but this cluster's own do", async () => {
+  const { world, old, fresh, offsets } = await startWithShortRetention();
+  await world.finish(commitOffsets(fresh.cluster, 'local', [{ ...ORDERS, offset: 7 }]));
+  world.kill(old);
+  await world.run(250_000);
+  expect(await offsets()).toEqual(['billing=20']);
+});
