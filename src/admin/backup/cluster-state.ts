@@ -31,6 +31,9 @@ export type Warn = (warning: string) => void;
 /** Half of what a backup's metadata may take. */
 const MAX_GROUPS_BYTES = 128 * 1024 ** 2;
 
+/** Wildcard ACLs multiply, so counting all of them could take hours. */
+const MAX_COUNTED_LOAD = 20;
+
 export async function readClusterState(
   cluster: Cluster,
   topics: ReadonlySet<string>,
@@ -218,13 +221,14 @@ export function confinerTo(topics: ReadonlySet<string>, groups: ReadonlySet<stri
   };
 }
 
-/** Like `acls.flatMap(expand)` without duplicates, but throws as soon as the result exceeds the budget. */
+/** Like `acls.flatMap(expand)` without duplicates. ACLs beyond the budget are only counted, for its refusal. */
 export function limitedAcls(acls: Iterable<Acl>, expand: (acl: Acl) => readonly Acl[], budget: CopyBudget): Acl[] {
   const byKey = new Map<string, Acl>();
   for (const acl of acls) {
     for (const each of expand(acl)) {
       budget.charge(aclSize(each));
-      byKey.set(aclKey(each), each);
+      if (budget.load <= 1) byKey.set(aclKey(each), each);
+      else if (budget.load > MAX_COUNTED_LOAD) return [];
     }
   }
   return [...byKey.values()];

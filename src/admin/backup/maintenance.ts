@@ -15,6 +15,7 @@ import {
   segmentsOf,
   totalBytes,
 } from './archive.ts';
+import { memoryWarnings } from './restore-memory.ts';
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
@@ -132,6 +133,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
     for (const sentence of backup.omissions ?? []) lastOmittedIn.set(sentence, id);
     if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
+    if (id === ids.at(-1)) warnings.push(...memoryWarnings(backup));
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
     for (const [key, { id, startOffset, nextOffset, sizeBytes, sha256 }] of segmentsOf(backup)) {

@@ -126,6 +126,16 @@ export class PartitionScan {
     return isAtOrBefore(baseSequence, this.#sequences.get(integerKey(producerId)));
   }
 
+  /** The number of producers that a broker tracks for the restored batches, at most. */
+  get producerCount(): number {
+    return this.#sequences.size + this.producers.size;
+  }
+
+  /** Whether `producerCount` includes the batch's producer. */
+  hasProducerOf({ producerId }: BatchView): boolean {
+    return producerId < 0 || this.#sequences.has(integerKey(producerId)) || this.producers.has(integerKey(producerId));
+  }
+
   #addPlain(batch: BatchView): void {
     this.#lastPlainEnd = batch.nextOffset;
     const timeMs = this.#timeMs();

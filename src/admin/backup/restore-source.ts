@@ -212,6 +212,7 @@ export function stateAt(
   { earlier, later }: RestoreSource,
   restored: readonly SourceTopic[],
   warn: Warn,
+  maxMemoryBytes?: number,
 ): RestoredState {
   if (earlier === undefined || later === undefined) {
     const { groupConfigs = [], acls = [], quotas = [], users = [] }: Partial<ClusterState> = earlier ?? later ?? {};
@@ -235,7 +236,7 @@ export function stateAt(
   const onNew = confinerTo(newTopics, newGroups);
   const revoked = new Set((after.size === 0 ? [] : grants).flatMap(onNew).map(aclKey));
   const kept = earlier.acls.filter((acl) => !revoked.has(aclKey(acl)));
-  const budget = new CopyBudget(new CopyTotal(), 'ACLs', 'restore from a single backup, with --backup');
+  const budget = new CopyBudget(new CopyTotal(maxMemoryBytes), 'ACLs', 'restore from a single backup, with --backup');
   const acls = [...kept, ...limitedAcls(added, onNew, budget)];
   return {
     acls: [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()],

@@ -47,7 +47,7 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { totalLimit } from '../copy/limits.ts';
-import { CopyBudget, CopyTotal, configsSize, MAX_PARTITIONS, quotaSize } from '../copy/metadata-limits.ts';
+import { CopyBudget, CopyTotal, chargeCount, configsSize, quotaSize, schemaSize } from '../copy/metadata-limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
@@ -83,6 +83,7 @@ import { findDelayedMessages } from './delayed-messages.ts';
 import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
 import { isArchive } from './maintenance.ts';
 import type { PartitionScan } from './partition-scan.ts';
+import { chargePartitions, DIVIDE } from './restore-memory.ts';
 import {
   backupSource,
   type RestoredState,
@@ -122,6 +123,8 @@ export interface RestoreOptions extends TransferOptions {
   readonly endOffsets?: ReadonlyMap<string, number>;
   /** Restores the topics even if groups are in use or too large, so that their offsets cannot be restored. */
   readonly skipActiveGroups?: boolean | undefined;
+  /** The estimated memory that the restore may add to a broker. Raise it only for an archive that you trust. */
+  readonly maxMemoryBytes?: number | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -167,8 +170,14 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const account = new Account();
   const { omit } = account;
   source.warnings.forEach(omit);
-  const total = new CopyTotal();
+  const total = new CopyTotal(options.maxMemoryBytes, { defers: true });
   const targets = selectTargets(source, options, account, total);
+  if (total.isExceeded) {
+    // Count the rest too, so that the refusal names a limit that is enough. Reading the records could take hours.
+    const plan = await planRestore(cluster, source, targets.map(withoutRecords), options, account, total);
+    groupsBeyondLimits(plan, total, false);
+    total.check();
+  }
   await checkMirrorSupport(cluster);
   const { unfinished, isPromoting, deleted } = await findUnfinished(cluster, targets, account);
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
@@ -179,6 +188,8 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   }
 
   const plan = await planRestore(cluster, source, targets, options, account, total);
+  if (total.isExceeded) groupsBeyondLimits(plan, total, false);
+  total.check();
   const { cut, offsets, acls, quotas } = plan;
   const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
@@ -205,10 +216,13 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
   const newGroups = { offsets: offsets.filter(({ group }) => groups.has(group)), groupConfigs: newConfigs };
   const excess = new Set(isPromoting ? [] : groupsBeyondLimits(newGroups, total, options.skipActiveGroups === true));
+  total.check();
   for (const group of excess) groups.delete(group);
   if (excess.size > 0) {
     const largest = someOf([...excess].reverse().map((group) => group.slice(0, 100)));
-    omit(`the offsets and configs of the largest groups are not restored, because they exceed its limits: ${largest}`);
+    omit(
+      `the offsets and configs of the largest groups are not restored, because they exceed its limits (see --max-memory): ${largest}`,
+    );
   }
   const groupConfigs = newConfigs.filter(({ group, configs }) => !excess.has(group) && Object.keys(configs).length > 0);
   const resumed = await configureUnfinished(cluster, targets, unfinished, options, account);
@@ -403,24 +417,11 @@ function selectTargets(
       replicationFactor: options.replicationFactor,
     },
   }));
-  const ends = selected.flatMap(({ partitions }) => partitions.map(({ endOffset }) => endOffset));
-  ends.forEach(checkOffset);
-  // Offsets alone need a segment for every 2^31, even if the archive has no records.
-  const size = ends.reduce((sum, endOffset) => sum + 1 + Math.floor(endOffset / 2 ** 31), 0);
-  if (size > MAX_PARTITIONS) {
-    throw new BackupError(
-      `one restore copies at most ${MAX_PARTITIONS} partitions, and counts every 2^31 offsets as another, but these topics come to ${size}. Divide them with --topics`,
-    );
-  }
+  const logs = selected.flatMap(({ partitions }) => partitions);
+  for (const { endOffset } of logs) checkOffset(endOffset);
+  chargePartitions(total, logs);
   const names = new Set<string>();
-  const advice = 'divide the topics with --topics';
-  new CopyBudget(total, 'partitions', advice).charge({ entries: size, chars: 0 });
-  // A partition without segments still gets an empty batch, to reach its end offset.
-  const filled = selected
-    .flatMap(({ partitions }) => partitions)
-    .filter(({ segments, endOffset }) => segments.length > 0 || endOffset > 0);
-  new CopyBudget(total, 'partitions with records', advice).charge({ entries: filled.length, chars: 0 });
-  const budget = new CopyBudget(total, 'topic configs', advice);
+  const budget = new CopyBudget(total, 'topic configs', DIVIDE);
   for (const { source: from, topic } of targets) {
     if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
     names.add(topic.name);
@@ -431,6 +432,10 @@ function selectTargets(
     budget.charge(configsSize(adapted.configs));
   }
   return targets;
+}
+
+function withoutRecords({ source, topic }: Target): Target {
+  return { topic, source: { ...source, partitions: source.partitions.map((each) => ({ ...each, segments: [] })) } };
 }
 
 function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyMap<string, number>): SourceTopic[] {
@@ -597,6 +602,13 @@ async function planRestore(
     );
   }
   const aborted = dataLogs.reduce((sum, each) => sum + scanOf(each).abortedCount, 0);
+  chargeCount(total, 'aborted transactions', aborted, DIVIDE);
+  chargeCount(
+    total,
+    'producers',
+    dataLogs.reduce((sum, each) => sum + scanOf(each).producerCount, 0),
+    DIVIDE,
+  );
   // The limit applies per log directory, and to followers' logs too, so this is only an estimate.
   if (aborted > 0 && aborted > (await totalLimit(cluster, MAX_ABORTS_CONFIG))) {
     warn(
@@ -611,14 +623,15 @@ async function planRestore(
   const isRecreated = ({ name, topicId }: SourceTopic) => (earlierIds.get(name) ?? topicId) !== topicId;
   const recreated = new Set(restored.filter(isRecreated).map(({ name }) => name));
   const history = await offsetHistory(groupLog.map(scanOf), options, restored, recreated);
-  const state = stateAt(source, restored, warn);
+  const state = stateAt(source, restored, warn, options.maxMemoryBytes);
   const isRestored = (each: GroupOffset) => ends.has(partitionName(each));
   const offsets = offsetsAtCut(state, restored, history, isRestored, warn).map((each) => ({
     ...clampedTo(ends.get(partitionName(each))!, each),
     topic: names.get(each.topic)!,
   }));
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
-  const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account);
+  const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account, total);
+  chargeCount(total, 'delayed messages', delayed.count, `${DIVIDE}, or leave them out with --no-history`);
   const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
   const archived = new Set(source.topics.map(({ name }) => name));
   const isLeftOut = (topic: string) => !present.has(topic) && archived.has(topic);
@@ -692,6 +705,7 @@ async function planRestore(
   const [log] = schemaLog;
   const schemas =
     log === undefined ? [] : await schemaRecordsIn(log, options.signal, (batch) => scanOf(log).select(batch));
+  chargeSchemas(total, schemas, targets, options);
   return {
     isWhole,
     cut,
@@ -705,25 +719,42 @@ async function planRestore(
   };
 }
 
-/** Returns the number of records that the registry lacked. */
-async function restoreSchemas(
-  cluster: Cluster,
-  archived: readonly SchemaRecord[],
-  targets: readonly Target[],
-  { topics = [], schemasTopic, dryRun }: RestoreOptions,
-  account: Account,
-): Promise<number> {
-  if (archived.length === 0) return 0;
+function schemaScope(targets: readonly Target[], { topics = [] }: RestoreOptions, copied: ReadonlySet<string>) {
   const names = new Set(targets.map(({ source }) => source.name));
   const restored = new Set(targets.map(({ topic }) => topic.name));
-  // A retry must not take the subjects that the first attempt has written for this cluster's own.
-  const copied = new Set<string>();
-  const scope = {
+  return {
     selectsTopic: topics.length === 0 ? undefined : (topic: string) => names.has(topic),
     copiesTopic: (topic: string) => restored.has(topic),
     isCopy: (identity: string) => copied.has(identity),
     copiesMode: true,
   };
+}
+
+/** Charges what an empty registry would get, so that the charge is the same when a restore is resumed. */
+function chargeSchemas(
+  total: CopyTotal,
+  archived: readonly SchemaRecord[],
+  targets: readonly Target[],
+  options: RestoreOptions,
+): void {
+  const { records, conflict } = runToEnd(selectSchemas(archived, [], schemaScope(targets, options, new Set())));
+  const budget = new CopyBudget(total, 'schema records', 'leave them out with --no-schemas');
+  for (const record of conflict === undefined ? records : archived) budget.charge(schemaSize(record));
+}
+
+/** Returns the number of records that the registry lacked. */
+async function restoreSchemas(
+  cluster: Cluster,
+  archived: readonly SchemaRecord[],
+  targets: readonly Target[],
+  options: RestoreOptions,
+  account: Account,
+): Promise<number> {
+  if (archived.length === 0) return 0;
+  const { schemasTopic, dryRun } = options;
+  // A retry must not take the subjects that the first attempt has written for this cluster's own.
+  const copied = new Set<string>();
+  const scope = schemaScope(targets, options, copied);
   const select = (local: readonly SchemaRecord[]) => {
     const { records, copies, conflict, notCopied, omission, withheld } = runToEnd(
       selectSchemas(archived, local, scope),
@@ -849,7 +880,11 @@ async function copyRecords(
       const scan = scans.get(partition)!;
       const writer = await MirrorPartitionWriter.open(cluster, { topic, partition: partition.partition });
       for await (const chunk of readBatches({ ...partition, segments }, writer.endOffset, advance, signal)) {
-        await writer.append(Buffer.concat(chunk.flatMap((batch) => scan.select(batch)?.bytes() ?? [])));
+        const selected = chunk.flatMap((batch) => scan.select(batch) ?? []);
+        // A tiered storage bucket has no checksums that tie these batches to the ones that were counted.
+        if (!selected.every((batch) => scan.hasProducerOf(batch)))
+          throw new BackupError(`the segments of ${partitionName(partition)} have changed since they were verified`);
+        await writer.append(Buffer.concat(selected.map((batch) => batch.bytes())));
       }
       await writer.skipTo(endOf(partition));
       if (partition.startOffset > 0) await writer.deleteBefore(partition.startOffset);

@@ -1,10 +1,13 @@
 /**
- * Limits what one mirror or restore adds to a cluster's metadata and coordinators (ADR 0137). Brokers keep all of it in
- * memory, even after a restart, so each kind is limited in entries and in characters before any of it is written, and
- * all kinds together in estimated memory. Schemas and delayed messages have limits of their own.
+ * Limits what one mirror or restore makes brokers keep in memory (ADR 0137). Each kind is limited in entries and in
+ * characters before any of it is written, and all kinds together in estimated memory. For a trusted source,
+ * `--max-memory` raises all of these limits in proportion.
  */
 import type { Acl } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { countValues } from '../../common/collections/untrusted-json.ts';
+import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';
 import type { Quota } from '../quotas.ts';
 import type { GroupOffset } from './group-offsets.ts';
 
@@ -17,21 +20,33 @@ export interface Size {
   readonly chars: number;
 }
 
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+/** The default of `samsa.mirror.max.producers`. */
+export const MAX_PRODUCERS = 300_000;
+
 /** `entryBytes` is by how much a broker's RSS grows per entry, without its characters. */
 const LIMITS = {
   partitions: { entries: MAX_PARTITIONS, chars: 0, entryBytes: 8000 },
-  /** In addition to `partitions`. Only a restore knows in advance which partitions these are. */
+  /** In addition to `partitions`. A mirror counts all, because its source can write to any at any time. */
   'partitions with records': { entries: MAX_PARTITIONS, chars: 0, entryBytes: 16_000 },
   ACLs: { entries: 100_000, chars: 16_000_000, entryBytes: 2000 },
   quotas: { entries: 50_000, chars: 4_000_000, entryBytes: 1000 },
   'topic configs': { entries: 300_000, chars: 10_000_000, entryBytes: 200 },
   'group configs': { entries: 50_000, chars: 5_000_000, entryBytes: 1000 },
   'group offsets': { entries: 250_000, chars: 20_000_000, entryBytes: 700 },
+  'schema records': { entries: UNLIMITED, chars: UNLIMITED, entryBytes: 500 },
+  /** A producer counts once for each partition that it has written to. */
+  producers: { entries: MAX_PRODUCERS, chars: 0, entryBytes: 600 },
+  'aborted transactions': { entries: UNLIMITED, chars: 0, entryBytes: 70 },
+  /** The scheduler's index, and the set in which a promotion collects them. Payloads stay on disk. */
+  'delayed messages': { entries: UNLIMITED, chars: 0, entryBytes: 200 },
 };
 type Kind = keyof typeof LIMITS;
 
-/** Enough for 20,000 empty partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
-const MAX_TOTAL_BYTES = 330_000_000;
+const MIB = 1024 ** 2;
+/** Enough to restore 20,000 empty partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
+const DEFAULT_MAX_MEMORY_BYTES = 315 * MIB;
 
 /** What one range of a queue's record states counts as. */
 const STATE_CHARS = 32;
@@ -43,7 +58,39 @@ export const NOTHING: Size = { entries: 0, chars: 0 };
  * copies can stay when a source stops listing their originals.
  */
 export class CopyTotal {
+  readonly maxBytes: number;
+  /** By how much `maxBytes` raises the limits of each kind. */
+  readonly scale: number;
+  readonly #defers: boolean;
   #bytes = new Map<Kind, number>();
+  /** The first limit that was exceeded, and the `maxBytes` with which every kind would be within its own. */
+  #excess: { readonly problem: string; neededBytes: number } | undefined;
+
+  /** @param defers whether an excess is thrown only by `check`, which can then name the limit that fits everything */
+  constructor(maxBytes = DEFAULT_MAX_MEMORY_BYTES, { defers = false } = {}) {
+    this.maxBytes = maxBytes;
+    this.scale = Math.max(1, maxBytes / DEFAULT_MAX_MEMORY_BYTES);
+    this.#defers = defers;
+  }
+
+  get isExceeded(): boolean {
+    return this.#excess !== undefined;
+  }
+
+  /** The option with which the charges so far would fit, with a tenth to spare. */
+  get remedy(): string {
+    return maxMemoryOption(1.1 * Math.max(this.#sum(), this.#excess?.neededBytes ?? 0));
+  }
+
+  /** @throws POLICY_VIOLATION if a refusal was deferred */
+  check(): void {
+    if (this.#excess !== undefined) throw refusal(this.#excess.problem, this.remedy);
+  }
+
+  /** How many entries of a kind fit beside the other kinds. */
+  roomFor(kind: Kind): number {
+    return Math.floor((this.maxBytes - this.#sum() + (this.#bytes.get(kind) ?? 0)) / LIMITS[kind].entryBytes);
+  }
 
   /** Takes back the charges of `check` if it rejects. It must not write anything, or run concurrently with other charges. */
   async allOrNothing(check: () => Promise<unknown>): Promise<void> {
@@ -57,14 +104,52 @@ export class CopyTotal {
   }
 
   /** Returns whether the kind may have this size, and if so, records it. */
-  admits(kind: Kind, { entries, chars }: Size): boolean {
-    const bytes = entries * LIMITS[kind].entryBytes + 2 * chars;
-    const growth = bytes - (this.#bytes.get(kind) ?? 0);
-    if (growth <= 0) return true;
-    if ([...this.#bytes.values()].reduce((sum, each) => sum + each, growth) > MAX_TOTAL_BYTES) return false;
-    this.#bytes.set(kind, bytes);
+  admits(kind: Kind, size: Size): boolean {
+    const growth = this.#growth(kind, size);
+    if (growth === 0) return true;
+    if (this.#sum() + growth > this.maxBytes) return false;
+    this.#bytes.set(kind, bytesOf(kind, size));
     return true;
   }
+
+  /**
+   * Throws for a size that does not fit, or records it for `check`.
+   * @param share the size as a multiple of the kind's default limit
+   */
+  refuse(kind: Kind, size: Size, share: number, problem: () => string): void {
+    const neededBytes = share > 1 ? share * DEFAULT_MAX_MEMORY_BYTES : 0;
+    const growth = this.#growth(kind, size);
+    if (!this.#defers) {
+      // The rest has not been counted yet, so leave room for it.
+      throw refusal(problem(), `${maxMemoryOption(1.5 * Math.max(neededBytes, this.#sum() + growth))} or more`);
+    }
+    if (growth > 0) this.#bytes.set(kind, bytesOf(kind, size));
+    this.#excess ??= { problem: problem(), neededBytes };
+    this.#excess.neededBytes = Math.max(this.#excess.neededBytes, neededBytes);
+  }
+
+  #growth(kind: Kind, size: Size): number {
+    return Math.max(0, bytesOf(kind, size) - (this.#bytes.get(kind) ?? 0));
+  }
+
+  #sum(): number {
+    let sum = 0;
+    for (const bytes of this.#bytes.values()) sum += bytes;
+    return sum;
+  }
+}
+
+function bytesOf(kind: Kind, { entries, chars }: Size): number {
+  return entries * LIMITS[kind].entryBytes + 2 * chars;
+}
+
+function maxMemoryOption(bytes: number): string {
+  return `--max-memory ${10 * Math.ceil(bytes / MIB / 10)}MB`;
+}
+
+function refusal(problem: string, option: string): KafkaError {
+  const remedy = `If you trust the source and the brokers have the memory, raise the limit with ${option}`;
+  return new KafkaError('POLICY_VIOLATION', `${problem}. ${remedy}`);
 }
 
 /** Adds up the entries of one kind while they are produced, so that an excess is never built in memory. */
@@ -72,7 +157,7 @@ export class CopyBudget {
   readonly #total: CopyTotal;
   readonly #kind: Kind;
   readonly #advice: string;
-  readonly #limit: Size;
+  readonly #factor: number;
   #used = NOTHING;
 
   /**
@@ -83,34 +168,54 @@ export class CopyBudget {
     this.#total = total;
     this.#kind = kind;
     this.#advice = advice;
-    this.#limit = { entries: factor * LIMITS[kind].entries, chars: factor * LIMITS[kind].chars };
+    this.#factor = factor;
   }
 
   get used(): Size {
     return this.#used;
   }
 
+  /** The entries so far, as a multiple of the kind's limit. It exceeds 1 only if the total defers refusals. */
+  get load(): number {
+    return this.#shareOf(this.#used) / this.#total.scale;
+  }
+
   /** Like `charge`, but returns false instead of throwing. */
   tryCharge(size: Size): boolean {
     const used = sumOf(this.#used, size);
-    if (!this.#isWithinLimit(used) || !this.#total.admits(this.#kind, used)) return false;
+    if (this.#shareOf(used) > this.#total.scale || !this.#total.admits(this.#kind, used)) return false;
     this.#used = used;
     return true;
   }
 
-  /** @throws POLICY_VIOLATION if there is no room */
+  /** @throws POLICY_VIOLATION if there is no room, unless the total defers that */
   charge(size: Size): void {
     if (this.tryCharge(size)) return;
-    const limit = this.#isWithinLimit(sumOf(this.#used, size))
-      ? `${MAX_TOTAL_BYTES / 1e6} MB of partitions, ACLs, quotas, configs and offsets together, counted since it was started`
-      : `${this.#limit.entries}, with ${this.#limit.chars} characters in all`;
-    const problem = `too many ${this.#kind} to copy: one mirror or restore adds at most ${limit}`;
-    throw new KafkaError('POLICY_VIOLATION', `${problem}; ${this.#advice}`);
+    const used = sumOf(this.#used, size);
+    this.#total.refuse(this.#kind, used, this.#shareOf(used), () => this.#problemWith(used));
+    this.#used = used;
   }
 
-  #isWithinLimit({ entries, chars }: Size): boolean {
-    return entries <= this.#limit.entries && chars <= this.#limit.chars;
+  #problemWith(used: Size): string {
+    const { scale, maxBytes } = this.#total;
+    const { entries, chars } = LIMITS[this.#kind];
+    const scaled = (limit: number) => Math.floor(this.#factor * scale * limit);
+    const limit =
+      this.#shareOf(used) <= scale
+        ? `${Math.floor(maxBytes / MIB)} MB to a broker's memory, counted since it was started`
+        : `${scaled(entries)} ${this.#kind}${chars > 0 ? `, with ${scaled(chars)} characters in all` : ''}`;
+    return `too many ${this.#kind} to copy: one mirror or restore adds at most ${limit}; ${this.#advice}`;
   }
+
+  #shareOf({ entries, chars }: Size): number {
+    const limit = LIMITS[this.#kind];
+    return Math.max(entries / limit.entries, chars && chars / limit.chars) / this.#factor;
+  }
+}
+
+/** Charges a kind that has no characters. */
+export function chargeCount(total: CopyTotal, kind: Kind, entries: number, advice: string): void {
+  new CopyBudget(total, kind, advice).charge({ entries, chars: 0 });
 }
 
 export function sumOf(a: Size, b: Size): Size {
@@ -139,4 +244,10 @@ export function configsSize(configs: Iterable<readonly [name: string, value: str
 export function offsetSize({ group, topic, metadata, states }: GroupOffset): Size {
   const chars = group.length + topic.length + (metadata?.length ?? 0) + STATE_CHARS * (states?.length ?? 0);
   return { entries: 1, chars };
+}
+
+/** The registry keeps the text, and an object for each reference, rule and other JSON value. */
+export function schemaSize({ key, value }: SchemaRecord): Size {
+  const values = countValues(key) + countValues(value ?? '');
+  return { entries: 1, chars: key.length + (value?.length ?? 0) + OBJECT_BYTES * values };
 }

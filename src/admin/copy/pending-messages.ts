@@ -31,8 +31,8 @@ import { inlineRecords } from '../../common/records/inline.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
 import { totalLimit } from './limits.ts';
 
-/** The limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
-const MAX_PENDING = 2 ** 21;
+/** The default limit for one scheduler partition, which bounds the memory. By default, a whole broker holds twice as many. */
+export const MAX_PENDING = 2 ** 21;
 /** An open transaction takes several times the memory of a message. */
 const MAX_OPEN_TRANSACTIONS = 10_000;
 /** A delivery has at most 500 messages. */
@@ -86,8 +86,14 @@ export function isAtOrBefore(baseSequence: number, lastSequence: number | undefi
 /**
  * Returns the sorted offsets of the records that hold the pending messages of the copied partitions.
  * @param scheduler lets a broker that runs this serve its clients in between
+ * @param maxPending limits the messages that are pending at any point of the log
  */
-export async function findPending(log: SchedulerLog, copies: Copies, scheduler?: Scheduler): Promise<Float64Array> {
+export async function findPending(
+  log: SchedulerLog,
+  copies: Copies,
+  scheduler?: Scheduler,
+  maxPending = MAX_PENDING,
+): Promise<Float64Array> {
   const pending = new PendingMessages();
   const uncommitted = new Map<IntegerKey, IntegerKey[]>();
   /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
@@ -108,7 +114,8 @@ export async function findPending(log: SchedulerLog, copies: Copies, scheduler?:
       pending.delete(id);
       held.delete(id);
     } else if (copies.has(partitionKey(targetOf(value)))) {
-      if (pending.size + uncommittedCount >= MAX_PENDING) throw tooMany(`${MAX_PENDING} delayed messages`);
+      if (pending.size + uncommittedCount >= maxPending)
+        throw tooMany(`${maxPending} delayed messages`, '; the limit follows --max-memory');
       if (!batch.isTransactional) return void pending.set(id, offset);
       getOrInsert(uncommitted, integerKey(batch.producerId), () => []).push(id);
       held.set(id, offset);
@@ -238,8 +245,8 @@ function hasHeaders(batch: BatchView): boolean {
   return false;
 }
 
-function tooMany(what: string): KafkaError {
-  return new KafkaError('POLICY_VIOLATION', `cannot copy over ${what} of one scheduler partition`);
+function tooMany(what: string, advice = ''): KafkaError {
+  return new KafkaError('POLICY_VIOLATION', `cannot copy over ${what} of one scheduler partition${advice}`);
 }
 
 /**

@@ -12,13 +12,24 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { mapInSlices, runInSlices } from '../copy/limits.ts';
-import { CopyBudget, CopyTotal, configsSize, MAX_PARTITIONS } from '../copy/metadata-limits.ts';
+import {
+  CopyBudget,
+  CopyTotal,
+  chargeCount,
+  configsSize,
+  MAX_PARTITIONS,
+  MAX_PRODUCERS,
+  NOTHING,
+  schemaSize,
+  sumOf,
+} from '../copy/metadata-limits.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
 import { addSchemas, isTooLarge, readSchemas, scanSchemas } from '../copy/schemas.ts';
@@ -73,11 +84,26 @@ export interface SyncResult {
   readonly copied: { groups: number; acls: number; subjects: number };
 }
 
+/**
+ * Charges what the records of a mirror's partitions can take. They are copied independently of the syncs, so every
+ * partition counts as having records, and the producers that a log directory allows by default are set aside.
+ */
+export function chargeMirroredPartitions(total: CopyTotal, partitions: number): void {
+  if (partitions > MAX_PARTITIONS) {
+    const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${partitions}`;
+    throw new KafkaError('POLICY_VIOLATION', `${limit}; ${DIVIDE}`);
+  }
+  chargeCount(total, 'producers', MAX_PRODUCERS, 'a mirror sets memory aside for them');
+  chargeCount(total, 'partitions', partitions, DIVIDE);
+  chargeCount(total, 'partitions with records', partitions, DIVIDE);
+}
+
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   readonly #acls: AclSync;
   readonly #ledger: Ledger;
-  readonly #total = new CopyTotal();
+  /** A promotion charges its delayed messages to it too. */
+  readonly total: CopyTotal;
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
@@ -97,8 +123,9 @@ export class MetadataSync {
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
     const { mirror, source, destination, definition, localConfigs } = options;
+    this.total = new CopyTotal(definition.maxMemoryBytes);
     this.#ledger = new Ledger(destination, mirror, localConfigs, this.#ownTopics().length > 0);
-    this.#acls = new AclSync(source, destination, definition.acls, this.#ledger, this.#total);
+    this.#acls = new AclSync(source, destination, definition.acls, this.#ledger, this.total);
   }
 
   /**
@@ -125,7 +152,7 @@ export class MetadataSync {
       await readTopics(source, matches, [], { withDefaults: true }),
       result,
     );
-    await this.#total.allOrNothing(async () => {
+    await this.total.allOrNothing(async () => {
       this.#checkPartitionCount(topics);
       await this.#checkConfigLimit(topics);
     });
@@ -152,7 +179,7 @@ export class MetadataSync {
       source,
       destination: this.#options.destination,
       ledger: this.#ledger,
-      total: this.#total,
+      total: this.total,
       topics: new Map(topics.filter((topic) => this.#copyOf(topic)).map(({ name, partitions }) => [name, partitions])),
       ownTopics: new Set(this.#ownTopics()),
       localTopics: new Set(this.#options.localTopicNames()),
@@ -231,17 +258,13 @@ export class MetadataSync {
     const counts = new Map(this.#ownTopics().map((name) => [name, this.#options.localTopic(name)!.partitions]));
     for (const { name, partitions } of topics) counts.set(name, Math.max(partitions, counts.get(name) ?? 1));
     const total = [...counts.values()].reduce((sum, partitions) => sum + partitions, 0);
-    if (total > MAX_PARTITIONS) {
-      const limit = `one mirror copies at most ${MAX_PARTITIONS} partitions, not ${total}`;
-      throw new KafkaError('POLICY_VIOLATION', `${limit}; ${DIVIDE}`);
-    }
-    new CopyBudget(this.#total, 'partitions', DIVIDE).charge({ entries: total, chars: 0 });
+    chargeMirroredPartitions(this.total, total);
   }
 
   /** A copy keeps its configs if the source deletes the topic or a change is refused, so the longer value counts. */
   async #checkConfigLimit(topics: readonly TopicDefinition[]): Promise<void> {
     const { source, localTopic } = this.#options;
-    const budget = new CopyBudget(this.#total, 'topic configs', DIVIDE);
+    const budget = new CopyBudget(this.total, 'topic configs', DIVIDE);
     const [own, wanted] = [new Set(this.#ownTopics()), new Map(topics.map(({ name, configs }) => [name, configs]))];
     await mapInSlices(source, new Set([...own, ...wanted.keys()]), (name) => {
       const configs = new Map(own.has(name) ? localTopic(name)?.configs : undefined);
@@ -328,6 +351,17 @@ export class MetadataSync {
     }
   }
 
+  /** Rejects like a registry that is too large, so that the refusal is remembered and the IDs are reserved. */
+  async #chargeSchemas(records: readonly SchemaRecord[]): Promise<void> {
+    const sizes = await mapInSlices(this.#options.source, records, schemaSize);
+    const budget = new CopyBudget(this.total, 'schema records', 'start the mirror with --no-schemas');
+    try {
+      budget.charge(sizes.reduce(sumOf, NOTHING));
+    } catch (cause) {
+      throw new KafkaError('MESSAGE_TOO_LARGE', reasonOf(cause), { cause });
+    }
+  }
+
   async #syncSchemas(
     topic: string,
     copiedTopics: ReadonlySet<string>,
@@ -365,8 +399,15 @@ export class MetadataSync {
       };
       const ports: SchemaSyncPorts = {
         readSource: () => readSchemas(source, topic),
-        add: (select, beforeAppend) =>
-          addSchemas(destination, select, localSchemasTopic, beforeAppend && { beforeAppend }),
+        add: (select, beforeAppend) => {
+          const charged = async (local: readonly SchemaRecord[]) => {
+            const changes = await select(local);
+            // The copies of earlier syncs are among the local records.
+            await this.#chargeSchemas([...local, ...changes]);
+            return changes;
+          };
+          return addSchemas(destination, charged, localSchemasTopic, beforeAppend && { beforeAppend });
+        },
         setCopies: (identities) => ledger.setSchemas(identities),
         run: (steps) => runInSlices(source, steps),
       };

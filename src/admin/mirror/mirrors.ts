@@ -12,6 +12,7 @@ import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
+import { CopyTotal } from '../copy/metadata-limits.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,
@@ -24,6 +25,7 @@ import {
 } from './definition.ts';
 import { delayedMessageWarnings } from './delayed-messages.ts';
 import { deleteLedger } from './ledger.ts';
+import { chargeMirroredPartitions } from './metadata-sync.ts';
 import {
   describeMirrors,
   type MirrorStatus,
@@ -138,6 +140,12 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
       `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
     );
   }
+  const total = new CopyTotal(definition.maxMemoryBytes, { defers: true });
+  chargeMirroredPartitions(
+    total,
+    topics.reduce((sum, { partitions }) => sum + partitions, 0),
+  );
+  total.check();
   const added = topics.filter((topic) => !existing.has(topic.name));
   await inParallel(added, PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
   return topics;

@@ -166,7 +166,13 @@ export class LogOpener {
       mirrorLimits: getOrInsert(
         this.#mirrorLimits,
         home,
-        () => new MirrorLimits(clock, () => this.#options.logsIn(home), this.#options.maxMirroredAborts),
+        () =>
+          new MirrorLimits(
+            clock,
+            () => this.#options.logsIn(home),
+            this.#options.maxMirroredAborts,
+            this.#options.maxMirroredProducers,
+          ),
       ),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),

@@ -6,11 +6,12 @@
 import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
+import { lackOfRoom, MAX_PENDING } from '../../admin/copy/pending-messages.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
 import {
   copyDelayedMessages,
   delayedMessageWarnings,
+  roomForDelayedMessages,
   SCHEDULER_PERMISSIONS,
 } from '../../admin/mirror/delayed-messages.ts';
 import { deleteLedger } from '../../admin/mirror/ledger.ts';
@@ -45,6 +46,8 @@ interface Decision extends Pick<SyncResult, 'copied'> {
   readonly schedulerOffsets: readonly number[] | null;
   /** How many delayed messages were pending at `schedulerOffsets`, and in how many topics. */
   readonly expected?: { readonly messages: number; readonly topics: number };
+  /** How many delayed messages fit the mirror's memory limit. Earlier versions did not store it. */
+  readonly maxMessages?: number;
 }
 
 export class MirrorCoordinator {
@@ -205,6 +208,7 @@ export class MirrorCoordinator {
     if (catchUp.state === goal && catchUp.finalSync === undefined) return catchUp.restartAfter(synced);
     const { schedulerOffsets, delayedMessages, unstable } = catchUp.state!;
     const names = this.#topicNames();
+    const maxMessages = schedulerOffsets === null ? 0 : roomForDelayedMessages(sync.total, delayedMessages);
     const lack = schedulerOffsets === null ? null : await lackOfRoom(this.#destination, delayedMessages, names);
     this.#waitingFor = lack && `capacity: ${lack}`;
     if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
@@ -219,6 +223,7 @@ export class MirrorCoordinator {
     const decision: Decision = {
       copied,
       schedulerOffsets,
+      maxMessages,
       expected: { messages: delayedMessages, topics: names.length },
       notCopied: [...some(notCopied), ...neverMirrored(definition)],
     };
@@ -264,7 +269,7 @@ export class MirrorCoordinator {
   /** Resolves with the numbers of messages that it copied, that the source's log lacks, and that changed after the cut. */
   async #copyDelayed(
     topics: readonly MirrorTopic[],
-    { schedulerOffsets, expected }: Decision,
+    { schedulerOffsets, expected, maxMessages = MAX_PENDING }: Decision,
   ): Promise<[number, number, number]> {
     if (schedulerOffsets === null || topics.length === 0) return [0, 0, 0];
     try {
@@ -274,6 +279,7 @@ export class MirrorCoordinator {
         this.#destination,
         topics,
         schedulerOffsets,
+        maxMessages,
       );
       // If some topics are writable already, an earlier attempt has finished copying.
       return [copied, expected?.topics === topics.length ? Math.max(0, expected.messages - copied - arrived) : 0, late];

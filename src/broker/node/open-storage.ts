@@ -160,6 +160,7 @@ function openLogs(
       return registration === undefined || registration.isr.length < registration.replicas.length;
     },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
+    maxMirroredProducers: config.samsaMirrorMaxProducers,
     maxMirroredAborts: config.samsaMirrorMaxAbortedTransactions,
     maxOpenFiles: config.samsaLogMaxOpenFiles,
     recoveryParallelism: config.numRecoveryThreadsPerDataDir * config.logDirs.length,

@@ -23,6 +23,7 @@ interface StartFlags {
   readonly topics?: readonly string[];
   readonly excludeTopics?: readonly string[];
   readonly throttle?: string;
+  readonly maxMemory?: number;
   readonly acls: boolean;
   readonly allAcls?: boolean;
   readonly schemas: boolean;
@@ -41,6 +42,7 @@ export async function startMirror({ cluster, output }: Session, name: string, fl
     acls: !flags.acls ? 'none' : flags.allAcls === true ? 'all' : 'mirrored',
     schemasTopic: flags.schemas ? (flags.schemasTopic ?? SCHEMAS_TOPIC) : null,
     bytesPerSecond: throttle === undefined ? null : rateOf({ throttle }),
+    maxMemoryBytes: flags.maxMemory,
   };
   const { clock } = cluster.ports;
   const guard = new SourceGuard({ clock, scheduler: new Scheduler(clock) });

@@ -1266,5 +1266,5 @@ it.each([{}, { segments: [] }])('a restore charges more for partitions that are 
   const orders = backup.topics.find(({ name }) => name === 'orders')!;
   const topics = [{ ...orders, partitions: Array(14_000).fill({ ...orders.partitions[0], ...change }) }];
   await world.finish(archive.writeBackup({ ...backup, topics }));
-  await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow(/partitions with records.* 330 MB/);
+  await expect(world.restore(fresh, { dryRun: true })).rejects.toThrow(/partitions with records.* 315 MB/);
 });

@@ -97,7 +97,7 @@ it.each<[string, () => Edit, RegExp, Partial<RestoreOptions>?]>([
   [
     'ACLs and offsets that fit only separately',
     () => ({ acls: times(90_000, (at) => acl(at, 't0')), offsets: times(210_000, offset) }),
-    /offsets.* 330 MB .* --topics/,
+    /offsets.* 315 MB .* --topics/,
   ],
   ['long offsets', () => ({ offsets: times(5000, (at) => offset(at, LONG)) }), /offsets.* --skip-active-groups/],
   [
@@ -232,12 +232,12 @@ it('a refused sync leaves room for later ones', async () => {
   await world.run(6000);
   const admits = vi.spyOn(CopyTotal.prototype, 'admits');
   const topics = [
-    { name: 'new', topicId: '', partitions: 19_000, configs: { 'retention.ms': '1'.padStart(10_000_001, '0') } },
+    { name: 'new', topicId: '', partitions: 6000, configs: { 'retention.ms': '1'.padStart(10_000_001, '0') } },
   ];
   vi.spyOn(topicCopies, 'readTopics').mockResolvedValue(topics);
   await world.run(6000);
   expect(await problems()).toMatch(/too many topic configs/);
-  expect(Object(admits.mock.contexts[0]).admits('ACLs', { entries: 100_000, chars: 0 })).toBe(true);
+  expect(Object(admits.mock.contexts[0]).admits('ACLs', { entries: 70_000, chars: 0 })).toBe(true);
 });
 
 it('the configs of groups that the source no longer lists still count', async () => {

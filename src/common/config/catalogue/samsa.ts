@@ -335,6 +335,13 @@ export const samsaKeys = {
     valid: '[0,...]',
     description: 'The maximum number of aborted transactions in unfinished mirrors and restores, per log directory.',
   },
+  'samsa.mirror.max.producers': {
+    type: 'INT',
+    default: '300000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    description: 'The maximum number of producers in the partitions of unpromoted mirrors, per log directory.',
+  },
   'samsa.remote.storage': {
     type: 'STRING',
     default: null,
