@@ -7,6 +7,7 @@
 import { KafkaError } from './errors.ts';
 import type { BatchView } from './records/batch.ts';
 import { buildBatch } from './records/builder.ts';
+import type { LegacyMessage } from './records/legacy.ts';
 
 /** The mirror configs of a topic. */
 export interface MirrorTopicState {
@@ -130,40 +131,42 @@ export function checkOffset(offset: number): void {
  * @throws INVALID_RECORD
  */
 export function checkSourceBatch(batch: BatchView): number {
+  return checked(batch).workBytes;
+}
+
+/** Also returns the inner messages of a compressed legacy message. */
+function checked(batch: BatchView): { readonly workBytes: number; readonly messages?: readonly LegacyMessage[] } {
   const { lastOffset, sizeInBytes, compression } = batch;
   checkOffset(lastOffset);
   if (batch.isControl && (compression !== 'none' || sizeInBytes > MAX_CONTROL_BYTES)) {
     throw new UnsafeSourceError(`the marker at offset ${lastOffset}: it is compressed or has ${sizeInBytes} bytes`);
   }
-  if (!isCompressedLegacy(batch)) return sizeInBytes;
+  if (batch.magic >= 2 || compression === 'none') return { workBytes: sizeInBytes };
   try {
     if (sizeInBytes > MAX_LEGACY_BYTES) throw new KafkaError('INVALID_RECORD', `it has ${sizeInBytes} bytes`);
     const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
     const isOrdered = messages.every(({ offset }, at) => offset < (messages[at + 1]?.offset ?? lastOffset + 1));
     if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid))
       throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
-    return messages.reduce(
+    const workBytes = messages.reduce(
       (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
       sizeInBytes,
     );
+    return { workBytes, messages };
   } catch (cause) {
     if (!(cause instanceof KafkaError)) throw cause;
     throw new UnsafeSourceError(`the legacy message at offset ${lastOffset}: ${cause.message}`, { cause });
   }
 }
 
-function isCompressedLegacy({ magic, compression }: BatchView): boolean {
-  return magic < 2 && compression !== 'none';
-}
-
 /**
  * Converts a compressed legacy message, as compaction does. Every follower, share group and scan of the log would
  * otherwise have to decompress it on the event loop, only to find its first offset.
  */
-function storedBytes(batch: BatchView): Buffer {
-  if (!isCompressedLegacy(batch)) return batch.bytes();
+function storedBytes(batch: BatchView, inner: readonly LegacyMessage[] | undefined): Buffer {
+  if (inner === undefined) return batch.bytes();
   const { baseOffset, lastOffsetDelta, compression, timestampType } = batch;
-  const messages = batch.legacyMessages().map((each) => ({ ...each, offsetDelta: each.offset - baseOffset }));
+  const messages = inner.map((each) => ({ ...each, offsetDelta: each.offset - baseOffset }));
   // At gzip's default level, 2 MiB of some data take half a second.
   const level = compression === 'gzip' ? { level: 1 } : {};
   return buildBatch(messages, { baseOffset, lastOffsetDelta, compression, timestampType, ...level });
@@ -211,10 +214,10 @@ interface Part extends Omit<MirrorAppend, 'records'> {
 function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<Part> {
   let offset = endOffset;
   for (const batch of batches) {
-    const workBytes = checkSourceBatch(batch);
+    const { workBytes, messages } = checked(batch);
     const { baseOffset, nextOffset } = batch;
     if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
-    yield { records: () => storedBytes(batch), baseOffset, nextOffset, workBytes };
+    yield { records: () => storedBytes(batch, messages), baseOffset, nextOffset, workBytes };
     offset = nextOffset;
   }
   yield* emptyBatches(offset, skipTo);

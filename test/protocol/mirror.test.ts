@@ -67,3 +67,10 @@ test('large legacy messages are converted one per append, at the fastest gzip le
   // The XFL field of the gzip header (RFC 1952).
   expect(first!.records[BATCH_HEADER_BYTES + 8]).toBe(4);
 });
+
+test('a legacy message is decompressed once to be checked and converted', () => {
+  const source = allBatches(buildLegacy([recordAt(0)], { magic: 1, compression: 'gzip' }));
+  const decoded = vi.spyOn(source[0]!, 'legacyMessages');
+  expect([...mirrorAppends(source, 0)]).toHaveLength(1);
+  expect(decoded).toHaveBeenCalledTimes(1);
+});
