@@ -20,8 +20,11 @@ const STEPS_PER_OCTAVE = 4;
  */
 const DEFAULT_MAX_FREE_BYTES = 64 * 1024 * 1024;
 
+/** Larger buffers are freed when they are released. They are rare, and a few would fill the pool. */
+const MAX_REUSED_BYTES = 16 * 1024 * 1024;
+
 export interface BufferPoolOptions {
-  /** The limit on free memory kept for reuse, which is also the size of the largest buffer that is reused. */
+  /** The limit on free memory kept for reuse. */
   readonly maxFreeBytes?: number;
   /** Overwrites freed memory with this byte. Tests use it to find memory that was released too early. */
   readonly overwriteFreed?: number;
@@ -55,7 +58,7 @@ export class BufferPool {
   /** Returns an uninitialized buffer of the given size. The caller is its only owner. */
   take(bytes: number): Buffer {
     if (bytes < MIN_POOLED_BYTES) return Buffer.allocUnsafe(bytes);
-    const memoryBytes = bytes > this.#maxFreeBytes ? bytes : memoryFor(bytes);
+    const memoryBytes = bytes > MAX_REUSED_BYTES ? bytes : memoryFor(bytes);
     let slab = this.#free.get(memoryBytes)?.pop();
     if (slab === undefined) {
       slab = { memory: Buffer.allocUnsafeSlow(memoryBytes), users: 0 };
@@ -101,9 +104,9 @@ export class BufferPool {
     slab.users--;
     if (slab.users > 0) return;
     if (this.#overwriteFreed !== undefined) memory.fill(this.#overwriteFreed);
-    if (this.#freeBytes + memory.length > this.#maxFreeBytes) {
+    if (memory.length > MAX_REUSED_BYTES || this.#freeBytes + memory.length > this.#maxFreeBytes) {
       this.#slabs.delete(memory.buffer);
-      freeMemory(memory);
+      if (memory.length > MAX_REUSED_BYTES) freeMemory(memory);
       return;
     }
     this.#freeBytes += memory.length;

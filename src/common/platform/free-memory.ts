@@ -1,12 +1,12 @@
 /** Smaller buffers are left to the garbage collector. */
-const MIN_BYTES = 16 * 1024 ** 2;
+const MIN_BYTES = 256 * 1024;
 
 /**
- * Frees a large buffer's memory now, because a few dead ones add up before the next full garbage collection. All views
+ * Frees a large buffer's memory now, because dead ones add up before the next full garbage collection. All views
  * of it become empty. It must have been allocated by Node, not by an addon.
  * `ArrayBuffer.prototype.transfer` would do, but Node 20 lacks it, so the memory is sent to a closed port.
  */
-export function freeMemory({ buffer }: Buffer): void {
+export function freeMemory({ buffer }: Pick<Buffer, 'buffer'>): void {
   if (buffer.byteLength < MIN_BYTES) return;
   const { port1 } = new (process.getBuiltinModule('node:worker_threads').MessageChannel)();
   port1.close();

@@ -482,3 +482,24 @@ test('a queue worker that is granted access to the retry topic while it is runni
   await jobs.add(1);
   await expect.poll(() => seen).toEqual([1, 2]);
 });
+
+test('the large ordinary and delayed records of one batch are both intact after its copy has been freed', async () => {
+  const broker = await start();
+  await broker.createTopic('mixed');
+  const client = await RawClient.connect(broker.port);
+  onTestFinished(() => client.close());
+  const values = ['a', 'b'].map((letter) => letter.repeat(400_000));
+  const records = buildBatch(
+    values.map((value, at) => ({
+      timestamp: broker.clock.now(),
+      key: null,
+      value: Buffer.from(value),
+      headers: at === 0 ? [] : LATER,
+    })),
+  );
+  const topicData = [{ name: 'mixed', partitionData: [{ index: 0, records }] }];
+  await client.request(api.produce, 9, { acks: 1, timeoutMs: NEVER_MS, topicData });
+  await broker.clock.advance(HOUR_MS);
+  const delivered = async () => (await broker.consume('mixed')).map(({ value }) => String(value));
+  await expect.poll(delivered, { timeout: POLL_TIMEOUT_MS }).toEqual(values);
+});

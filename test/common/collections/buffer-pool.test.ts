@@ -52,10 +52,10 @@ describe('BufferPool', () => {
 
   it('frees a buffer that is too large to keep as soon as its last owner has released it', () => {
     const pool = new BufferPool();
-    const buffer = pool.take(65 * KIB * KIB);
+    const buffer = pool.take(24 * KIB * KIB);
     pool.retain(buffer);
     pool.release(buffer);
-    expect(buffer.length).toBe(65 * KIB * KIB);
+    expect(buffer.length).toBe(24 * KIB * KIB);
     pool.release(buffer);
     expect([buffer.length, pool.freeBytes]).toEqual([0, 0]);
   });

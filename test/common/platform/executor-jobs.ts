@@ -61,6 +61,23 @@ export const flip: Job<Uint8Array, Uint8Array> = {
   },
 };
 
+let lastInput = new Uint8Array();
+
+/** Returns the size that the input of the previous run has now. */
+export const remember: Job<Uint8Array, number> = {
+  name: 'remember',
+  *run(bytes) {
+    yield;
+    const { length } = lastInput;
+    lastInput = new Uint8Array(bytes.buffer as ArrayBuffer);
+    return length;
+  },
+  copy(bytes) {
+    const input = new Uint8Array(bytes);
+    return { input, transfer: [input.buffer] };
+  },
+};
+
 export const priority: Job<null, number> = {
   name: 'priority',
   *run() {
@@ -80,4 +97,4 @@ export const errors: ErrorCodec<Plain> = {
   decode: ({ name, message }) => (name === 'RangeError' ? new RangeError(message) : new Error(message)),
 };
 
-if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, priority], errors);
+if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, remember, priority], errors);

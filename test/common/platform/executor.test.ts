@@ -8,7 +8,7 @@ import { type Executor, InlineExecutor } from '../../../src/common/platform/work
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../../src/common/platform/workers/worker-executor.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { bundle } from '../../support/worker.ts';
-import { die, double, eat, errors, fail, flip, hold, priority } from './executor-jobs.ts';
+import { die, double, eat, errors, fail, flip, hold, priority, remember } from './executor-jobs.ts';
 
 let directory: string;
 let file: string;
@@ -249,3 +249,11 @@ it.each([false, true])(
     expect(finished.indexOf('alice')).toBeLessThanOrEqual(2);
   },
 );
+
+it('a worker frees the copy of a large input when its job ends', async () => {
+  const executor = workers({ threads: 1 });
+  const bytes = new Uint8Array(1024 ** 2);
+  await executor.run(remember, bytes);
+  expect(await executor.run(remember, bytes)).toBe(0);
+  expect(bytes.length).toBe(1024 ** 2);
+});

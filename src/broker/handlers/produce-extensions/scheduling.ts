@@ -3,6 +3,7 @@ import { AclOperation, clusterForbidden, ResourceType } from '../../../../protoc
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
+import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
 import { validateForLeader } from '../../log/appends/batch-validator.ts';
 import { checkRecords } from '../../log/appends/record-check.ts';
@@ -114,7 +115,10 @@ export class ScheduledRecords {
   readonly #partition: Partition;
   readonly #batch: Buffer;
 
-  /** Throws if the scheduler accepts no new messages for the partition. */
+  /**
+   * Throws if the scheduler accepts no new messages for the partition.
+   * @param batch its memory must have no other user, and is freed when `store` ends
+   */
   constructor(produce: ProduceCall, partition: Partition, batch: Buffer, isDuplicate: boolean) {
     // As the next leader, Apache Kafka would acknowledge a retry as a duplicate, without storing these records.
     if (!isDuplicate && new BatchView(batch).producerId >= 0 && partition.leader.hasKafkaFollower) {
@@ -130,7 +134,7 @@ export class ScheduledRecords {
   /** Stores the records, after the rest of the batch has been appended at `baseOffset`. */
   store(baseOffset: number): Promise<void> {
     const stored = this.#store(baseOffset);
-    this.storing = stored.catch(() => {});
+    this.storing = stored.catch(() => {}).then(() => freeMemory(this.#batch));
     return stored;
   }
 

@@ -1,6 +1,7 @@
 /** Runs inside a worker thread and executes its jobs one after another. */
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
+import { freeMemory } from '../free-memory.ts';
 import { type Job, runToEnd } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
@@ -13,7 +14,7 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
   if (workerData?.isBackground === true) lowerPriority();
   const port = parentPort;
   const byName = new Map(jobs.map((job) => [job.name, job]));
-  port.on('message', ({ job, input }: JobMessage) => {
+  port.on('message', ({ job, input, transfer }: JobMessage) => {
     let outcome: OutcomeMessage;
     try {
       const found = byName.get(job);
@@ -23,6 +24,7 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
       outcome = { error: errors.encode(error) };
     }
     port.postMessage(outcome, 'output' in outcome ? memoryOf(outcome.output) : []);
+    for (const buffer of transfer) freeMemory({ buffer });
   });
 }
 

@@ -3,6 +3,8 @@
 export interface JobMessage {
   readonly job: string;
   readonly input: unknown;
+  /** The memory that was transferred with the input. It is freed when the job has ended. */
+  readonly transfer: readonly ArrayBuffer[];
 }
 
 export type OutcomeMessage = { readonly output: unknown } | { readonly error: unknown };

@@ -65,7 +65,7 @@ export class WorkerThread {
       this.#worker.ref();
       try {
         const own = job.copy?.(input) ?? { input, transfer: [] };
-        this.#worker.postMessage({ job: job.name, input: own.input } satisfies JobMessage, [...own.transfer]);
+        this.#worker.postMessage({ job: job.name, ...own } satisfies JobMessage, [...own.transfer]);
       } catch (error) {
         this.#take()?.reject(new Error(`the input of ${job.name} cannot be sent to a worker`, { cause: error }));
       }
