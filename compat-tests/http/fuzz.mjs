@@ -29,8 +29,8 @@ const python = pythonWith('http');
 const broker = await startSamsaWithHttp({ settings: ['http.consume.max.wait.ms=20'] });
 const { url } = broker;
 const place = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
-// Schemathesis's default list of rejections lacks 431, which is the response to a URL that exceeds the header size limit.
-const rejections = [400, 401, 403, 404, 405, 406, 409, 415, 422, 428, 429, 431, '5xx'];
+// Schemathesis's default list of rejections lacks 414 and 431, the responses to an overlong path parameter and URL.
+const rejections = [400, 401, 403, 404, 405, 406, 409, 414, 415, 422, 428, 429, 431, '5xx'];
 writeFileSync(
   join(place, 'schemathesis.toml'),
   `[checks.negative_data_rejection]\nexpected-statuses = ${JSON.stringify(rejections.map(String))}\n`,
