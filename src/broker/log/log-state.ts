@@ -5,6 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { basename, dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
@@ -12,7 +13,7 @@ import type { IntegerSet } from '../../common/collections/safe-keys.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
-import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
+import { encodeProducerSnapshot, producerSnapshotBytes } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import { JournaledSegment } from './journal/journaled-segment.ts';
@@ -29,6 +30,13 @@ import type { LogStorage } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
 
 type Life = 'open' | 'closed' | 'deleted' | 'failed';
+
+/** A producer snapshot of this size is written before the next roll starts. */
+const LARGE_SNAPSHOT_BYTES = 64 * 1024;
+/** A smaller file takes no less disk space. */
+const BLOCK_BYTES = 4096;
+/** Half of the lowest `segment.bytes`. A restore is not paced, and each segment takes about 6 KB of memory. */
+const MIN_RESTORED_SEGMENT_BYTES = 512 * 1024;
 
 export class LogState {
   readonly name: string;
@@ -65,6 +73,8 @@ export class LogState {
   readonly #doomed = new Set<Segment>();
   /** Sealed segments whose index files are not durable yet, oldest first. */
   readonly #sealing = new Set<Segment>();
+  /** The last write of a large producer snapshot. The next roll waits for it, so that their buffers cannot pile up. */
+  #largeSnapshotWrite: Promise<unknown> | undefined;
   #closeController: AbortController | undefined;
   readonly #flushes = new Mutex();
   readonly #manifest: Manifest | undefined;
@@ -406,8 +416,25 @@ export class LogState {
     return this.#config.preallocate ? this.#config.segmentBytes : 0;
   }
 
+  /**
+   * The size below which an append rolls the active segment only if it has run out of offsets. The source of a copy
+   * chooses its configs, timestamps and producers, so a segment must outweigh what it costs (ADR 0128).
+   */
+  get minSegmentBytes(): number {
+    const { mirror } = this.#config;
+    if (mirror === null) return 0;
+    return Math.max(this.#snapshotCostBytes, mirror.mirror === RESTORE_MIRROR ? MIN_RESTORED_SEGMENT_BYTES : 0);
+  }
+
+  /** The size that a producer snapshot would have, or 0 if it would cost no more than a segment's other files. */
+  get #snapshotCostBytes(): number {
+    const bytes = producerSnapshotBytes(this.producers.size);
+    return bytes < BLOCK_BYTES ? 0 : bytes;
+  }
+
   /** Seals the active segment and rolls a new one at `baseOffset`. There must be no staged batches. */
   async roll(baseOffset: number): Promise<void> {
+    if (this.#largeSnapshotWrite !== undefined) await this.#largeSnapshotWrite;
     const old = this.#active;
     const { segmentJitterMs, segmentMs } = this.#config;
     const random = this.#options.random ?? systemRandom;
@@ -443,9 +470,9 @@ export class LogState {
     this.#active = created;
     this.#isDirectoryDirty = true;
     this.producers.advanceTo(baseOffset);
-    const snapshot = this.takeSnapshot();
+    const writing = this.#writeIndexesAndSnapshot(old);
     const seal = async (): Promise<void> => {
-      await Promise.all([old.writeIndexes(true), snapshot(true)]);
+      await writing;
       this.#isDirectoryDirty = true;
       await this.flushTo(baseOffset);
       this.#sealing.delete(old);
@@ -453,6 +480,20 @@ export class LogState {
     };
     this.inBackground('roll', seal);
     this.#options.logger.debug({ log: this.name, baseOffset, sealedBytes: old.sizeInBytes }, 'rolled a new segment');
+  }
+
+  /**
+   * Gaps in a copy's offsets force segments that have no records. Replaying such a segment is cheaper than a larger
+   * snapshot, so it gets none, unless remote storage needs one.
+   */
+  #writeIndexesAndSnapshot(sealed: Segment): Promise<unknown> {
+    const { mirror, tiering } = this.#config;
+    const costBytes = this.#snapshotCostBytes;
+    if (mirror !== null && tiering === null && sealed.sizeInBytes < costBytes) return sealed.writeIndexes(true);
+    const snapshot = this.takeSnapshot();
+    const writing = Promise.all([sealed.writeIndexes(true), snapshot(true)]);
+    this.#largeSnapshotWrite = costBytes >= LARGE_SNAPSHOT_BYTES ? writing : undefined;
+    return writing;
   }
 
   /**

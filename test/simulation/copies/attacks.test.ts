@@ -1056,14 +1056,17 @@ it('a mirror also pauses after a segment whose first append is refused', async (
   await world.run(8000);
   const { log } = world.nodes[1]!.broker.replicas.get({ topic: 'a', partition: 0 });
   vi.spyOn(log.producers, 'size', 'get').mockReturnValue(290_000);
+  // The segment must first outgrow the snapshot.
+  for (let sent = 0; sent < 14; sent++) await world.finish(producer.send('a', [{ value: randomBytes(960_000) }]));
+  await world.until('the segment is large', () => log.logEndOffset === 15, 60_000);
   const admit = vi.spyOn(MirrorLimits.prototype, 'admit').mockImplementationOnce(() => {
     throw new KafkaError('POLICY_VIOLATION', 'too many producers');
   });
   onTestFinished(() => admit.mockRestore());
   await world.finish(producer.send('a', [{ value: 'second' }]));
   await world.run(10_000);
-  expect([log.segmentCount, log.logEndOffset]).toEqual([2, 1]);
-  await world.until('all is copied', () => log.logEndOffset === 2, 60_000);
+  expect([log.segmentCount, log.logEndOffset]).toEqual([2, 15]);
+  await world.until('all is copied', () => log.logEndOffset === 16, 60_000);
 });
 
 it('a stopped mirror does not create the rest of the segments that it was pacing', async () => {

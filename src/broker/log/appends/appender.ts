@@ -433,14 +433,15 @@ export class Appender {
     if (!isStamped) {
       for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
     }
-    const isNeeded = this.#log.active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, this.#log.config);
+    const { active, config, minSegmentBytes } = this.#log;
+    const isNeeded = active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, config, minSegmentBytes);
     // If compaction has left a gap in the offsets, a follower places the gap at the start of the new segment. If the
     // gap were at the end of the old segment, recovery and the background integrity check would mistake it for lost
     // data, because this replica may never have run compaction itself (ADR 0087).
     const { nextOffset } = this.#log;
     const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
     this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
-    return isNeeded && this.#rollOffset > this.#log.active.baseOffset;
+    return isNeeded && this.#rollOffset > active.baseOffset;
   }
 
   #write(staged: StagedAppend[], stagedBytes: number): Promise<void> | undefined {

@@ -15,7 +15,7 @@ import type { ProducerState } from './producer-state.ts';
 
 /** Building this many markers takes about 5 ms, and a source can leave 300,000 transactions open. */
 const MARKERS_PER_STEP = 500;
-/** Each append may start a segment, which needs a snapshot of all producers. */
+/** Each append may start a segment, which may need a snapshot of all producers. */
 const MAX_STEPS = 50;
 
 /**

@@ -2,9 +2,10 @@
  * Encodes and decodes Kafka's `.snapshot` files. Each one stores a log's producer state as of the offset in its file
  * name.
  */
-import { codec, encodeWhole } from '../../../../protocol/codec.ts';
+import { codec } from '../../../../protocol/codec.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { producerSnapshot } from '../../../../protocol/schema/records/producer-snapshot.ts';
+import { writeInt16, writeInt32, writeInt64 } from '../../../../protocol/wire/integers.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 
@@ -12,25 +13,35 @@ const VERSION = 1;
 const VERSION_BYTES = 2;
 const CRC_AT = VERSION_BYTES;
 const ENTRIES_AT = CRC_AT + 4;
+const HEADER_BYTES = ENTRIES_AT + 4;
+const ENTRY_BYTES = 46;
 
-/** Encodes a producer snapshot. The format stores only the last batch of each producer. */
+export function producerSnapshotBytes(producerCount: number): number {
+  return HEADER_BYTES + producerCount * ENTRY_BYTES;
+}
+
+/**
+ * Encodes a producer snapshot. The format stores only the last batch of each producer. This bypasses the codec, which
+ * needs an object per producer and a second copy of the bytes.
+ */
 export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Buffer {
-  const producerEntries = Array.from(entries, (entry) => {
+  const all = [...entries];
+  const bytes = Buffer.alloc(producerSnapshotBytes(all.length));
+  writeInt16(bytes, VERSION, 0);
+  writeInt32(bytes, all.length, ENTRIES_AT);
+  let at = HEADER_BYTES;
+  for (const entry of all) {
     const last = entry.batches.at(-1);
-    return {
-      producerId: entry.producerId,
-      epoch: entry.producerEpoch,
-      lastSequence: last?.lastSequence ?? -1,
-      lastOffset: last?.lastOffset ?? -1,
-      offsetDelta: last?.offsetDelta ?? 0,
-      timestamp: entry.lastTimestamp,
-      coordinatorEpoch: entry.coordinatorEpoch,
-      currentTxnFirstOffset: entry.currentTransactionFirstOffset,
-    };
-  });
-  const body = encodeWhole(producerSnapshot, VERSION, { crc: 0, producerEntries });
-  const bytes = Buffer.concat([Buffer.alloc(VERSION_BYTES), body]);
-  bytes.writeInt16BE(VERSION, 0);
+    writeInt64(bytes, entry.producerId, at);
+    writeInt16(bytes, entry.producerEpoch, at + 8);
+    writeInt32(bytes, last?.lastSequence ?? -1, at + 10);
+    writeInt64(bytes, last?.lastOffset ?? -1, at + 14);
+    writeInt32(bytes, last?.offsetDelta ?? 0, at + 22);
+    writeInt64(bytes, entry.lastTimestamp, at + 26);
+    writeInt32(bytes, entry.coordinatorEpoch, at + 34);
+    writeInt64(bytes, entry.currentTransactionFirstOffset, at + 38);
+    at += ENTRY_BYTES;
+  }
   bytes.writeUInt32BE(crc32c(bytes, ENTRIES_AT), CRC_AT);
   return bytes;
 }

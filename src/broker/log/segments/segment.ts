@@ -153,10 +153,17 @@ export class Segment {
   }
 
   /** Whether a new segment must be rolled before appending a batch with the given size, last offset and timestamp. */
-  shouldRoll(batchBytes: number, lastOffset: number, maxTimestamp: number, nowMs: number, config: LogConfig): boolean {
+  shouldRoll(
+    batchBytes: number,
+    lastOffset: number,
+    maxTimestamp: number,
+    nowMs: number,
+    config: LogConfig,
+    minBytes = 0,
+  ): boolean {
     const size = this.#stagedBytes;
     if (lastOffset - this.baseOffset > MAX_RELATIVE_OFFSET) return true;
-    if (size === 0) return false;
+    if (size === 0 || size < minBytes) return false;
     if (size > config.segmentBytes - batchBytes) return true;
     const first = this.#firstTimestamp ?? -1;
     const waitedMs = first >= 0 ? maxTimestamp - first : nowMs - this.#createdMs;
