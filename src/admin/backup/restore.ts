@@ -234,7 +234,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       );
     }
   }
-  const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account).catch(
+  const schemaRecords = await restoreSchemas(cluster, plan.schemas, targets, options, account, total).catch(
     async (failure: unknown) => {
       // Some of the schemas may have been written, and the next run needs the IDs of the others.
       if (isTooLarge(failure)) await reserveArchivedIds(cluster, source, options, account);
@@ -738,8 +738,12 @@ function chargeSchemas(
   options: RestoreOptions,
 ): void {
   const { records, conflict } = runToEnd(selectSchemas(archived, [], schemaScope(targets, options, new Set())));
+  chargeSchemaRecords(total, conflict === undefined ? records : archived);
+}
+
+function chargeSchemaRecords(total: CopyTotal, records: readonly SchemaRecord[]): void {
   const budget = new CopyBudget(total, 'schema records', 'leave them out with --no-schemas');
-  for (const record of conflict === undefined ? records : archived) budget.charge(schemaSize(record));
+  for (const record of records) budget.charge(schemaSize(record));
 }
 
 /** Returns the number of records that the registry lacked. */
@@ -749,6 +753,7 @@ async function restoreSchemas(
   targets: readonly Target[],
   options: RestoreOptions,
   account: Account,
+  total: CopyTotal,
 ): Promise<number> {
   if (archived.length === 0) return 0;
   const { schemasTopic, dryRun } = options;
@@ -760,6 +765,9 @@ async function restoreSchemas(
       selectSchemas(archived, local, scope),
     );
     if (conflict !== undefined) throw conflict;
+    // This registry can get more than an empty one, if it already has a withheld version that others refer to.
+    chargeSchemaRecords(total, records);
+    total.check();
     for (const identity of copies) copied.add(identity);
     notCopied.forEach(account.note);
     if (withheld !== undefined) account.omit(withheld);
