@@ -119,16 +119,6 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   return { groups: [...groups].filter((group) => !shared.has(group)), shared };
 }
 
-/** Commits the copied offsets again, which restarts their retention period. Those of share groups never expire. */
-export async function renewOffsets(destination: Cluster, ledger: Ledger, topics: ReadonlySet<string>): Promise<void> {
-  if (topics.size === 0) return;
-  const copies: GroupOffset[] = [];
-  await mapInSlices(destination, await readGroupOffsets(destination, topics), (each) => {
-    if (!each.isShareGroup && ledger.has(ledgerItem(each))) copies.push(each);
-  });
-  await writeGroupOffsets(destination, copies);
-}
-
 /** Returns the groups that have ever had members in a cluster. The others were only given offsets. */
 async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Promise<Set<string>> {
   const used = new Set<string>();

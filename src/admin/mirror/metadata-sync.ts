@@ -37,7 +37,7 @@ import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topic
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
-import { renewOffsets, syncGroups } from './group-sync.ts';
+import { syncGroups } from './group-sync.ts';
 import { Ledger } from './ledger.ts';
 import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
 import { type SchemaSyncPorts, syncSchemas } from './schema-sync.ts';
@@ -51,8 +51,6 @@ const DIVIDE = 'divide the topics among several mirrors with --topics';
 const MAX_START_OFFSETS = 2000;
 /** How long a refusal to copy schemas holds at most. Some remedies, such as a compaction, move no end offset. */
 const REFUSAL_MS = 60_000;
-/** How often copied offsets are committed again within their retention period. */
-const RENEWALS_PER_RETENTION = 10;
 /** The default of `max.message.bytes`, and the most that a batch adds to its only record. */
 const [DEFAULT_BATCH_BYTES, BATCH_OVERHEAD_BYTES] = [1_048_588, 100];
 
@@ -107,7 +105,6 @@ export class MetadataSync {
   /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
-  #renewedAtMs = Number.NEGATIVE_INFINITY;
   /** The result of the last schema sync, which holds while the registries' end offsets, batch limit and topics do. */
   #schemas:
     | ({ readonly endOffsets: string; readonly topics: string; readonly subjects: number } & Pick<
@@ -207,18 +204,6 @@ export class MetadataSync {
       );
     }
     return result;
-  }
-
-  /**
-   * Keeps the copied offsets from expiring, so that most of their retention period is left at a promotion. It does not
-   * need the source, which may be down until a forced promotion. Do not call it during `run`, whose writes it could undo.
-   */
-  async renewOffsets(retentionMs: number): Promise<void> {
-    const { destination } = this.#options;
-    const nowMs = destination.ports.clock.monotonic();
-    if (this.#ledger.adopts || nowMs - this.#renewedAtMs < retentionMs / RENEWALS_PER_RETENTION) return;
-    await renewOffsets(destination, this.#ledger, new Set(this.#ownTopics()));
-    this.#renewedAtMs = nowMs;
   }
 
   /** Whether the source has deleted a mirrored topic, so that there is nothing left to copy. */

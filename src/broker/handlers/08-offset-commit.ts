@@ -2,6 +2,7 @@
 
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
+import { isMirrorWriter } from '../../common/config/mirror-keys.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -33,6 +34,7 @@ export const offsetCommit = handler({
           knowsMemberEpochs: context.apiVersion >= FIRST_VERSION_WITH_MEMBER_EPOCHS,
           offsets,
           retentionMs: retentionTimeMs === NO_RETENTION_TIME ? null : retentionTimeMs,
+          isCopy: isMirrorWriter(context.clientId),
         },
         poolClientOf(context),
       );

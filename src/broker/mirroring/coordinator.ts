@@ -177,11 +177,6 @@ export class MirrorCoordinator {
     // Do not report a failure to open the source here, because every broker already reports it.
     if (this.#source instanceof Error) return;
     const { cluster, sync, definition } = this.#source;
-    await sync.renewOffsets(this.#ports.config.offsetsRetentionMinutes * 60_000).catch((failure: unknown) => {
-      if (this.#destination.isClosed) throw failure;
-      const message = `cannot commit the copied group offsets again, so they may expire: ${reasonOf(failure)}`;
-      this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${message}`);
-    });
     const runSync = async (): Promise<SyncResult> => {
       const result = await sync.run();
       const delayed = await delayedMessageWarnings(cluster, this.#destination, this.#topicNames());

@@ -57,6 +57,11 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
 
 export const MIRROR_CLIENT_ID = 'samsa-mirror';
 
+/** Whether a client ID is the one with which a mirror writes to its own cluster. It must never grant anything. */
+export function isMirrorWriter(clientId: string): boolean {
+  return /^broker-\d+-mirror$/.test(clientId);
+}
+
 export const MIRROR_NAME = /^[\w-]{1,64}$/;
 
 /**

@@ -2,12 +2,15 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
+import { LEAVE_GROUP } from '../../../protocol/schema/13-leave-group.ts';
 import { deleteAcls } from '../../../src/admin/acls.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import * as aclCopies from '../../../src/admin/copy/acls.ts';
 import { aclKey, addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import * as groupConfigs from '../../../src/admin/copy/group-configs.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
+import * as groupOffsets from '../../../src/admin/copy/group-offsets.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
 import * as schemaCopies from '../../../src/admin/copy/schemas.ts';
@@ -662,7 +665,7 @@ async function startWithShortRetention() {
   await world.mirror(old, fresh);
   await world.run(8000);
   const offsets = async () =>
-    (await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).map(
+    (await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders', 'own'])))).map(
       ({ group, offset }) => `${group}=${offset}`,
     );
   return { world, old, fresh, offsets };
@@ -681,10 +684,51 @@ it.each([false, true])(
   },
 );
 
-it("copied offsets do not expire while the source is down, but this cluster's own do", async () => {
+it("copied offsets do not expire while the source is down, but those of this cluster's own topics do", async () => {
   const { world, old, fresh, offsets } = await startWithShortRetention();
-  await world.finish(commitOffsets(fresh.cluster, 'local', [{ ...ORDERS, offset: 7 }]));
+  await world.finish(ensureTopic(fresh.cluster, { name: 'own' }));
+  await world.finish(commitOffsets(fresh.cluster, 'local', [{ topic: 'own', partition: 0, offset: 7 }]));
+  expect(await offsets()).toContain('local=7');
   world.kill(old);
   await world.run(250_000);
   expect(await offsets()).toEqual(['billing=20']);
+});
+
+it('a sync does not rewind a group that joins, commits and leaves between its read and its write', async () => {
+  const { world, old, fresh, offsets } = await startWithShortRetention();
+  const write = groupOffsets.writeGroupOffsets;
+  let hasInterleaved = false;
+  const spy = vi.spyOn(groupOffsets, 'writeGroupOffsets').mockImplementation(async (cluster, changes) => {
+    if (changes.length === 0) return [];
+    spy.mockRestore();
+    const link = await fresh.cluster.any();
+    const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
+    const join = { groupId: 'billing', memberId: '', sessionTimeoutMs: 10_000, protocolType: 'consumer', protocols };
+    const { memberId } = await link.send(JOIN_GROUP, join, { maxVersion: 0 });
+    await link.send(LEAVE_GROUP, { groupId: 'billing', memberId }, { maxVersion: 0 });
+    await commitOffsets(fresh.cluster, 'billing', [{ ...ORDERS, offset: 50 }]);
+    hasInterleaved = true;
+    return write(cluster, changes);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 30 }]));
+  await world.run(20_000);
+  expect(hasInterleaved).toBe(true);
+  expect(await offsets()).toEqual(['billing=50']);
+  await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 60 }]));
+  await world.run(8000);
+  expect(await offsets()).toEqual(['billing=60']);
+});
+
+it('a restore charges the schemas that it copies only because the destination has what they refer to', async () => {
+  const { world, old, fresh } = await start();
+  const shared = schema(':.x:other-value', 1);
+  const references = [{ name: 'other', subject: ':.x:other-value', version: 1 }];
+  const large = JSON.stringify({ type: 'string', doc: 'a'.repeat(400_000) });
+  await register(world, old, [shared, schema('orders-value', 2, { schema: large, references })]);
+  await register(world, fresh, [shared]);
+  await world.backUp(old);
+  const options = { topics: ['orders'], maxMemoryBytes: 500_000 };
+  await expect(world.restore(fresh, options)).rejects.toThrow('too many schema records');
+  expect(await world.finish(readSchemas(fresh.cluster))).toEqual([shared]);
 });

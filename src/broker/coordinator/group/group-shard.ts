@@ -20,6 +20,7 @@ import { ModernGroup } from './modern/modern-group.ts';
 import { groupTypeOf, type ModernRecord } from './modern/modern-records.ts';
 import { deleteOrphanedOffsets } from './offsets/delete-offsets.ts';
 import type { CommittedOffset } from './offsets/offset-store.ts';
+import { isMirrorTopic, renewOffsets } from './offsets/renew-offsets.ts';
 import { shareSessions } from './share/heartbeat.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { streamsSessions } from './streams/leave.ts';
@@ -80,6 +81,7 @@ export class GroupShard implements Shard<GroupRecord> {
     }
     this.state.newTopicsOffset = this.state.image().offset;
     scheduleExpiry(this.state);
+    renewOffsets(this.state);
     if (this.state.offsets.groupIds().size > 0) {
       this.state.timers.schedule('delete-orphaned-offsets', 0, () => deleteOrphanedOffsets(this.state), RETRY_MS);
     }
@@ -176,6 +178,7 @@ function scheduleExpiry(state: GroupState): void {
   const intervalMs = state.config.offsetsRetentionCheckIntervalMs;
   const expire = (): GroupWrite<void> => {
     scheduleExpiry(state);
+    renewOffsets(state);
     return expireGroups(state);
   };
   state.timers.schedule(TIMER, intervalMs, expire, intervalMs);
@@ -203,6 +206,7 @@ function expireOffsets(state: GroupState, groupId: string, group: Group, records
       const isKept =
         group.isSubscribedTo(topic) ||
         !isExpired(state, group, offset, nowMs) ||
+        (offset.expireTimestampMs === null && isMirrorTopic(state, topic)) ||
         state.offsets.hasPending(groupId, topic, partition);
       if (isKept) isAllExpired = false;
       else {

@@ -109,6 +109,8 @@ export interface CommitRequest extends MemberIdentity {
   readonly knowsMemberEpochs: boolean;
   /** How long to retain the offsets; null if the broker's retention period applies. */
   readonly retentionMs: number | null;
+  /** Whether a mirror has copied the offsets from its source. */
+  readonly isCopy?: boolean;
   readonly offsets: readonly OffsetToCommit[];
 }
 

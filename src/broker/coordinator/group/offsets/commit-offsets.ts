@@ -20,9 +20,19 @@ const SHORT_METADATA_LENGTH = 128;
  */
 export function commitOffsets(state: GroupState, request: CommitRequest): GroupWrite<ErrorName[]> {
   const check = checkCommit(state, request, false);
+  if (request.isCopy === true) checkCopy(state, request);
   const { retentionMs } = request;
   const expiry = retentionMs === null ? {} : { expireTimestamp: Math.min(state.clock.now() + retentionMs, 2 ** 63) };
   return decide(state, request, check, expiry, false);
+}
+
+/** A mirror never rewinds a group that has had members, but one may have committed and left since the mirror looked. */
+function checkCopy(state: GroupState, { groupId, offsets }: CommitRequest): void {
+  if (!state.group(groupId)?.protocolType) return;
+  for (const { topic, partition, offset } of offsets) {
+    if (offset >= (state.offsets.get(groupId, topic, partition)?.offset ?? offset)) continue;
+    throw new KafkaError('UNKNOWN_MEMBER_ID', `group ${groupId} has had members, so a mirror cannot rewind it`);
+  }
 }
 
 /**
