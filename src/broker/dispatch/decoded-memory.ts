@@ -30,7 +30,8 @@ export class DecodedMemory {
 
   /**
    * Waits for room to decode a large request, after the client's earlier ones. Fetches have their own line, because a
-   * Produce request may be waiting for a follower that has the same address or principal as its client.
+   * Produce request may be waiting for a follower that has the same address or principal as its client. Requests
+   * of the assured size do not queue behind larger ones, which other clients can keep waiting.
    */
   reserve(client: string, isFetch: boolean, elements: number): Promise<Reservation> {
     const line = `${isFetch} ${client}`;
@@ -55,7 +56,7 @@ export class DecodedMemory {
       this.#waiting.add(admit);
       admit();
     };
-    return this.#lines.run(line, () => new Promise(wait));
+    return this.#lines.run(`${elements <= ASSURED_ELEMENTS} ${line}`, () => new Promise(wait));
   }
 
   /** Charges a small request. Returns false if its connection must start no other until it has been released. */

@@ -65,6 +65,15 @@ test("a parked huge request does not block another client's", async () => {
   expect(await names()).toEqual(['10.0.0.1 produce', '10.0.0.2 fetch']);
 });
 
+test('a request of the assured size does not wait behind a larger one that another client keeps waiting', async () => {
+  const { send, names } = parking();
+  for (let host = 1; host <= 25; host++) void send(`10.0.1.${host}`, 'produce', 49_000);
+  void send('10.0.0.2', 'produce', 90_000);
+  expect(await names()).toHaveLength(25);
+  void send('10.0.0.2', 'produce', 3000);
+  expect((await names()).slice(25)).toEqual(['10.0.0.2 produce']);
+});
+
 test('a client with many elements in parked small requests loses pipelining until they complete', async () => {
   const { send, parked, holds } = parking();
   const responses = Array.from({ length: 251 }, () => send('10.0.0.1', 'fetch', 2000));
