@@ -369,7 +369,9 @@ ${known.join('\n')}
       case 'records': {
         const none = field.kind === 'string' ? `w.nullString(${compact})` : `w.nullBytes(${compact})`;
         const isText = field.kind === 'string' && /(errorMessage|statusDetail)$/i.test(path);
-        const write = isText ? `w.text(v, ${compact});` : this.#writeScalar(field.kind, 'v', compact);
+        const write = isText
+          ? `w.${nullable ? 'errorMessage' : 'text'}(v, ${compact});`
+          : this.#writeScalar(field.kind, 'v', compact);
         return nullable ? `if (v === null) ${none}; else ${write}` : `${rejectNull} ${write}`;
       }
       default:

@@ -42,6 +42,10 @@ export class Writer {
   #finishedBytes = 0;
   /** @internal How many more array elements may be written before `TooManyElements` is thrown. */
   elementsLeft = UNLIMITED;
+  /** @internal How many more bytes of error messages may be written. Later ones become null. */
+  messageBytesLeft = UNLIMITED;
+  /** @internal The part of `size` that is records. */
+  recordBytes = 0;
 
   constructor(initialBytes = 256) {
     this.#chunk = Buffer.allocUnsafe(initialBytes);
@@ -230,6 +234,16 @@ export class Writer {
     this.string(Buffer.byteLength(value) > 0x7fff ? `${value.slice(0, 10_000)}...` : value, compact);
   }
 
+  /** @internal Like `text`, for a nullable error message. */
+  errorMessage(value: string, compact: boolean): void {
+    if (this.messageBytesLeft <= 0 && value !== '') {
+      this.nullString(compact);
+      return;
+    }
+    this.messageBytesLeft -= Buffer.byteLength(value);
+    this.text(value, compact);
+  }
+
   bytes(value: Buffer, compact: boolean): void {
     this.#bytesLength(value.length, compact);
     this.raw(value);
@@ -237,11 +251,13 @@ export class Writer {
 
   records(value: Buffer | readonly MessagePart[], compact: boolean): void {
     if (Buffer.isBuffer(value)) {
+      this.recordBytes += value.length;
       this.bytes(value, compact);
       return;
     }
     let size = 0;
     for (const part of value) size += part.length;
+    this.recordBytes += size;
     this.#bytesLength(size, compact);
     for (const part of value) {
       if (Buffer.isBuffer(part)) this.raw(part);

@@ -61,6 +61,7 @@ export class QuorumNode {
     // A partial request context that contains only what the quorum request handlers need.
     const context = {
       authorizer: null,
+      clock: ports.clock,
       scheduler: new Scheduler(ports.clock),
       listenerType: 'controller',
       logger: silentLogger,

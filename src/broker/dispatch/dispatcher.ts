@@ -20,6 +20,7 @@ import { SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
 import { ConnectionRequestContext, clientOf, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
+import { ResponseMemory } from './response-memory.ts';
 import { type Around, type Request, RunningRequest, Served } from './running-request.ts';
 
 /** A request with fewer array elements takes no more memory than any request does, and is not charged for them. */
@@ -99,10 +100,11 @@ export class Dispatcher<Context extends ServingContext> {
     this.#stats = stats;
     this.#principalOf = principalOf;
     this.#watchers = watchers;
+    const responses = new ResponseMemory(broker.clock);
     for (const handler of handlers) {
       const versions = servedVersions(handler);
       const { name, apiKey } = handler.request;
-      this.#byKey[apiKey!] = new Served(handler, versions, stats.of(name, versions.high));
+      this.#byKey[apiKey!] = new Served(handler, versions, stats.of(name, versions.high), responses);
     }
   }
 
@@ -158,6 +160,7 @@ export class Dispatcher<Context extends ServingContext> {
     context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
     this.#stats.began(stats, context);
     const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    running.connection = connection;
     const watchers = this.#watchers;
     if (watchers === undefined) return failure === undefined ? running.serve() : running.failed(failure);
     const observed = new ObservedRequest(watchers, handler, request, frame.length, context, connection);

@@ -1,4 +1,5 @@
 /** Runs a decoded request: authorizes it, calls the handler and encodes the response. */
+import { AclOperation } from '../../../protocol/acls.ts';
 import { type Codec, codec } from '../../../protocol/codec.ts';
 import { toKafkaError } from '../../../protocol/errors.ts';
 import { encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
@@ -9,15 +10,16 @@ import type { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { type Slices, TURN_MS } from '../../common/async/scheduler.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
-import type { FrameHandler, FrameResponse } from '../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse } from '../../common/net/connection.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
-import { isOnlyForNodes, rejection } from '../handlers/access/access.ts';
+import { isOnlyForNodes, mayDoToCluster, rejection } from '../handlers/access/access.ts';
 import type { ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
-import type { RequestContext } from '../handlers/request-context.ts';
+import { poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS, withFewRepetitions } from './large-requests.ts';
 import type { ObservedRequest } from './observation.ts';
 import type { ApiStats, RequestStats } from './request-stats.ts';
+import { MIN_CHARGED_BYTES, type ResponseMemory } from './response-memory.ts';
 
 export type Request = Parameters<Handler['handle']>[0];
 
@@ -35,12 +37,25 @@ const FIRST_RESPONSE_BYTES = 128;
  * previous response.
  */
 const MAX_RESPONSE_BYTES = 1024;
+/**
+ * The total size of the error messages in a response, beyond which its entries have only error codes. An entry of four
+ * bytes can otherwise get a message that quotes a name of thousands. Apache Kafka has no limit.
+ */
+const MAX_MESSAGE_BYTES = 1024 * 1024;
+/**
+ * The APIs whose responses are copies of the broker's state, of any size. Metadata is not one of them, because its
+ * responses share their descriptions, and neither is ListOffsets.
+ */
+const COPIES_STATE = /Describe|^List(?!Offsets)|^OffsetFetch/;
 
 /** One API on a listener: its handler, supported versions, codecs and statistics. */
 export class Served<Context extends ServingContext> {
   readonly handler: Handler<Message, Message, Context>;
   readonly versions: VersionRange;
   readonly stats: ApiStats;
+  /** Shared by all APIs of the dispatcher. */
+  readonly memory: ResponseMemory;
+  readonly copiesState: boolean;
   /**
    * The request and response codecs, indexed by API version. They are cached here because an array lookup is faster
    * than calling `codec`.
@@ -49,10 +64,17 @@ export class Served<Context extends ServingContext> {
   readonly #responses: (Codec | undefined)[] = [];
   #responseBytes = FIRST_RESPONSE_BYTES;
 
-  constructor(handler: Handler<Message, Message, Context>, versions: VersionRange, stats: ApiStats) {
+  constructor(
+    handler: Handler<Message, Message, Context>,
+    versions: VersionRange,
+    stats: ApiStats,
+    memory: ResponseMemory,
+  ) {
     this.handler = handler;
     this.versions = versions;
     this.stats = stats;
+    this.memory = memory;
+    this.copiesState = COPIES_STATE.test(handler.request.name);
   }
 
   /** Decodes the request, or returns undefined if it has too many elements to decode synchronously. */
@@ -71,10 +93,11 @@ export class Served<Context extends ServingContext> {
   }
 
   /** Encodes the response, or returns undefined if it has too many elements to encode synchronously. */
-  encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
+  encode(value: object, version: number, correlationId: number): Writer | undefined {
     const { response } = this.handler;
     const writer = new Writer(this.#responseBytes);
     writer.elementsLeft = SMALL_RESPONSE_ELEMENTS;
+    writer.messageBytesLeft = MAX_MESSAGE_BYTES;
     encodeResponseHeader(response, version, correlationId, writer);
     try {
       codecOf(response, version, this.#responses).encode(value, writer);
@@ -82,17 +105,23 @@ export class Served<Context extends ServingContext> {
       if (error instanceof TooManyElements) return undefined;
       throw error;
     }
+    return writer;
+  }
+
+  /** Returns the parts of an encoded response. */
+  partsOf(writer: Writer): MessagePart[] {
     const parts = writer.parts();
     this.#responseBytes = Math.min(parts[0]!.length, MAX_RESPONSE_BYTES);
     return parts;
   }
 
-  async encodeInSlices(value: object, version: number, correlationId: number, slices: Slices): Promise<MessagePart[]> {
+  async encodeInSlices(value: object, version: number, correlationId: number, slices: Slices): Promise<Writer> {
     const { response } = this.handler;
     const writer = new Writer();
+    writer.messageBytesLeft = MAX_MESSAGE_BYTES;
     encodeResponseHeader(response, version, correlationId, writer);
     await slices.run(codecOf(response, version, this.#responses).encodeInSteps(value, writer));
-    return writer.parts();
+    return writer;
   }
 }
 
@@ -105,6 +134,8 @@ function codecOf(message: Message, version: number, known: (Codec | undefined)[]
 export class RunningRequest<Context extends ServingContext> {
   /** Notified of the outcome, if the dispatcher has observers. */
   observed: ObservedRequest | undefined = undefined;
+  /** Undefined for a forwarded request, whose response is charged by the broker that sends it to the client. */
+  connection: Connection | undefined = undefined;
   #wrapped: ((request: Request) => Handled) | undefined = undefined;
   readonly #served: Served<Context>;
   readonly #header: RequestHeader;
@@ -146,6 +177,15 @@ export class RunningRequest<Context extends ServingContext> {
 
   /** Runs the request. If this method throws or rejects, the connection is closed. */
   serve(): ReturnType<FrameHandler> {
+    const { copiesState, memory } = this.#served;
+    const client = copiesState ? this.#chargedClient() : undefined;
+    if (client === undefined || !memory.isBusy(client)) return this.#serve();
+    this.#context.holdNextRequest();
+    this.#context.quota?.suspend();
+    return memory.admit(client).then(() => this.#serve());
+  }
+
+  #serve(): ReturnType<FrameHandler> {
     try {
       const response = this.handle();
       if (!isPromise(response)) return this.encode(response);
@@ -224,10 +264,44 @@ export class RunningRequest<Context extends ServingContext> {
 
   #encode(value: object): FrameResponse | Promise<FrameResponse> {
     const { apiVersion, correlationId } = this.#header;
-    return (
-      this.#served.encode(value, apiVersion, correlationId) ??
-      this.#served.encodeInSlices(value, apiVersion, correlationId, this.#slices())
-    );
+    const served = this.#served;
+    const writer = served.encode(value, apiVersion, correlationId);
+    if (writer !== undefined && writer.size - writer.recordBytes < MIN_CHARGED_BYTES) return served.partsOf(writer);
+    const client = this.#chargedClient();
+    if (writer !== undefined && (client === undefined || served.memory.hasRoom(client))) {
+      return this.#charge(client, writer);
+    }
+    return this.#encodeLater(client, value);
+  }
+
+  /** Encodes the response in time slices, once its client has room for it. */
+  #encodeLater(client: string | undefined, value: object): Promise<FrameResponse> {
+    const { apiVersion, correlationId } = this.#header;
+    const encode = async () =>
+      this.#charge(client, await this.#served.encodeInSlices(value, apiVersion, correlationId, this.#slices()));
+    if (client === undefined) return encode();
+    this.#context.holdNextRequest();
+    return this.#served.memory.encode(client, encode);
+  }
+
+  #charge(client: string | undefined, writer: Writer): FrameResponse {
+    if (client !== undefined) {
+      const release = this.#served.memory.take(client, writer.size - writer.recordBytes, this.connection!);
+      this.#context.onResponseSent(release);
+    }
+    return this.#served.partsOf(writer);
+  }
+
+  /**
+   * The client that pays for the response. Requests between nodes are exempt, because a node can have the same address
+   * or principal as a client that does not read.
+   */
+  #chargedClient(): string | undefined {
+    if (this.connection === undefined) return undefined;
+    const { replicaId, replicaState } = Object(this.#request);
+    const claimsNode = replicaId >= 0 || replicaState?.replicaId >= 0 || isOnlyForNodes(this.#served.handler.access);
+    const isNode = claimsNode && mayDoToCluster(this.#broker, this.#context, AclOperation.CLUSTER_ACTION);
+    return isNode ? undefined : poolClientOf(this.#context);
   }
 
   /** Audits the request, asynchronously if it or its response is large. */

@@ -67,6 +67,13 @@ const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'CORRUPT_MESSAGE',
   'KAFKA_STORAGE_ERROR',
 ]);
+/**
+ * The number of invalid records that one response lists. Further batches are rejected without a list, because a
+ * compressed batch of 100 bytes can have 1,000 of them.
+ */
+const MAX_LISTED_RECORDS = 10_000;
+/** Counted by request context, which the pieces of a large request share. */
+const listedRecords = new WeakMap<RequestContext, number>();
 
 type Topic = ProduceRequest['topicData'][number];
 type PartitionResponse = NonNullable<
@@ -103,13 +110,13 @@ export const produce = handler({
     return running;
   },
 
-  failed(request, error) {
+  failed(request, error, context) {
     if (request.acks === 0) throw new CloseConnection(`produce with acks=0 failed: ${error.message}`, { cause: error });
     return {
       responses: request.topicData.map(({ name, topicId, partitionData }) => ({
         name,
         topicId,
-        partitionResponses: partitionData.map(({ index }) => failure(index, error)),
+        partitionResponses: partitionData.map(({ index }) => failure(index, error, context)),
       })),
     };
   },
@@ -438,7 +445,8 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
     const isHintServed = context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS;
     const place = { topic: this.#topicName(), partition: this.index };
     const hint = isHintServed ? leaderHint(error, place, broker) : {};
-    this.response = { ...failure(this.index, error), logStartOffset, ...this.#place(), ...hint };
+    // Spread syntax would give each response its own hidden class in V8, which is larger than the response itself.
+    this.response = Object.assign(failure(this.index, error, context), { logStartOffset }, this.#place(), hint);
     this.produce.failed(this.#scheduled?.disconnectionAfter(error));
   }
 
@@ -481,16 +489,21 @@ function checkFormat(records: Buffer, apiVersion: number): void {
   }
 }
 
-function failure(index: number, error: KafkaError): PartitionResponse {
+function failure(index: number, error: KafkaError, context: RequestContext): PartitionResponse {
   return {
     index,
     errorCode: error.errorCode,
     baseOffset: -1,
     logAppendTimeMs: -1,
+    logStartOffset: -1,
     errorMessage: error.message,
-    recordErrors:
-      error instanceof InvalidRecordError
-        ? error.recordErrors.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message }))
-        : [],
+    recordErrors: error instanceof InvalidRecordError ? recordErrorsOf(error, context) : [],
   };
+}
+
+function recordErrorsOf({ recordErrors }: InvalidRecordError, context: RequestContext) {
+  const listed = listedRecords.get(context) ?? 0;
+  if (listed >= MAX_LISTED_RECORDS) return [];
+  listedRecords.set(context, listed + recordErrors.length);
+  return recordErrors.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message }));
 }

@@ -194,7 +194,7 @@ export interface ControllerContext {
 /** The components needed to serve any request, regardless of its handler. */
 export type ServingContext = Pick<
   ControllerContext,
-  'listenerType' | 'authorizer' | 'quotas' | 'audit' | 'scheduler' | 'buffers' | 'logger' | 'warnings'
+  'listenerType' | 'authorizer' | 'quotas' | 'audit' | 'clock' | 'scheduler' | 'buffers' | 'logger' | 'warnings'
 >;
 
 /** The components available to handlers on a broker listener. */

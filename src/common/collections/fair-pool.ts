@@ -87,6 +87,10 @@ export class FairMemory {
     return this.#heldBytes;
   }
 
+  heldBy(client: string): number {
+    return this.#pool.heldBy(client) + (this.#excess.get(client) ?? 0);
+  }
+
   /** Returns how many more bytes `client` can hold before it has used up its share. */
   available(client: string): number {
     const excessBytes = this.#excess.get(client);

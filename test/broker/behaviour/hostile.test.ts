@@ -103,6 +103,37 @@ describe('malformed input', () => {
   });
 });
 
+describe('responses that would be far larger than their requests', () => {
+  it.each([1900, 12_000])(
+    '%i entries under a long name get 1 MiB of error messages, and all their codes',
+    async (length) => {
+      const client = await (await startTestBroker()).connect();
+      const partitionIndexes = Array.from({ length }, (_, index) => index);
+      const { topics } = await client.request(api.describeProducers, 0, {
+        topics: [{ name: 'a'.repeat(1024), partitionIndexes }],
+      });
+      const { partitions } = topics[0]!;
+      expect(partitions.filter(({ errorCode }) => errorCode === 17)).toHaveLength(length);
+      expect(partitions[0]!.errorMessage).toContain('Topic name is invalid');
+      expect(partitions.map(({ errorMessage }) => errorMessage).join('').length).toBeLessThan(1024 * 1024 + 2000);
+    },
+  );
+
+  it('a Produce response lists 10,000 invalid records, and rejects further batches without a list', async () => {
+    const client = await (await startTestBroker()).connect();
+    const configs = [{ name: 'cleanup.policy', value: 'compact' }];
+    await client.request(api.createTopics, 7, {
+      topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }],
+    });
+    const records = buildBatch(Array(1000).fill({ timestamp: 1, key: null, value: null }));
+    const topicData = [{ name: 'orders', partitionData: Array(12).fill({ index: 0, records }) }];
+    const { responses } = await client.request(api.produce, 9, { ...produceBody(), topicData });
+    const { partitionResponses } = responses[0]!;
+    expect(partitionResponses.map(({ errorCode }) => errorCode)).toEqual(Array(12).fill(87));
+    expect(partitionResponses.flatMap(({ recordErrors }) => recordErrors).length).toBe(10_000);
+  });
+});
+
 function hostileBytes(random: Random, good: Buffer): Buffer {
   const pick = (below: number): number => Math.floor(random.float() * below);
   switch (pick(3)) {
