@@ -3,13 +3,19 @@
  * Each client gets a fair share.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { FairPool } from '../../../common/collections/fair-pool.ts';
+import { FairMemory, FairPool } from '../../../common/collections/fair-pool.ts';
 
 /**
  * Bodies up to this size are exempt from the fair-share limit, so that large uploads do not block small requests from
  * the same address.
  */
 const SMALL_BODY_BYTES = 4096;
+/** Responses up to this size are limited only by the number of requests. */
+const SMALL_RESPONSE_BYTES = 32 * 1024;
+/** The pool for unsent responses is twice `AdmissionLimits.bytes`, because JSON expands records, and at least this. */
+const MIN_UNSENT_BYTES = 128 * 1024 * 1024;
+/** The unsent responses that a client can always have, whatever other clients hold. */
+const ASSURED_UNSENT_BYTES = 4 * 1024 * 1024;
 
 export interface AdmissionLimits {
   /** The maximum number of in-flight requests (`http.max.in.flight.requests`). */
@@ -25,6 +31,11 @@ export interface Admitted {
   /** Releases some of the reserved bytes. */
   shrink(bytes: number): void;
   /**
+   * Sets the size of the request's unsent response, which is charged as far as the reservation does not cover it.
+   * Returns false if the client has too many unread responses; the caller must then close the connection.
+   */
+  sending(bytes: number): boolean;
+  /**
    * Marks the request as long-lived, which releases its request slot and its reserved bytes. The request can still
    * reserve more bytes with `grow`.
    */
@@ -37,10 +48,13 @@ export interface Admitted {
 export class Admission {
   readonly #requests: FairPool;
   readonly #bytes: FairPool;
+  /** Separate from `#bytes`, because a response is measured too late to refuse, and must not use others' shares. */
+  readonly #unsent: FairMemory;
 
   constructor({ requests, bytes }: AdmissionLimits) {
     this.#requests = new FairPool(requests);
     this.#bytes = new FairPool(bytes);
+    this.#unsent = new FairMemory(Math.max(2 * bytes, MIN_UNSENT_BYTES));
   }
 
   get requests(): number {
@@ -59,16 +73,24 @@ export class Admission {
     return this.#bytes.used === 0 || bytes <= this.#bytes.available(client);
   }
 
+  #maySend(client: string): boolean {
+    return this.#unsent.heldBy(client) < ASSURED_UNSENT_BYTES || this.#unsent.available(client) > 0;
+  }
+
   /**
    * Admits a request. If a limit, or the client's share of it, has been reached, throws BROKER_NOT_AVAILABLE so that
    * the client retries.
    * @param client the key that identifies the client, as returned by `poolClient`
    */
   admit(client: string, bytes: number): Admitted {
+    if (!this.#maySend(client)) {
+      throw new KafkaError('BROKER_NOT_AVAILABLE', `${client} has too many unread responses; read or close them`);
+    }
     const fitsAsSmall = bytes <= SMALL_BODY_BYTES && this.#bytes.used + bytes <= this.#bytes.capacity;
     if (!fitsAsSmall && !this.#hasCapacity(client, bytes)) throw limitReached('bytes', this.#bytes, client);
     if (!this.#requests.tryTake(client)) throw limitReached('requests', this.#requests, client);
     let held = bytes;
+    let unsent = 0;
     let isRequest = true;
     let isReleased = false;
     let isOver = false;
@@ -98,6 +120,15 @@ export class Admission {
         return true;
       },
       shrink,
+      sending: (size) => {
+        this.#unsent.release(client, unsent);
+        unsent = 0;
+        if (isOver || size - held <= SMALL_RESPONSE_BYTES) return true;
+        if (!this.#maySend(client)) return false;
+        unsent = size - held;
+        this.#unsent.take(client, unsent);
+        return true;
+      },
       last,
       keepFor: (work) => {
         holders++;
@@ -106,6 +137,8 @@ export class Admission {
       release: () => {
         if (!isOver) releaseReference();
         isOver = true;
+        this.#unsent.release(client, unsent);
+        unsent = 0;
       },
     };
   }

@@ -10,6 +10,7 @@ import { problemOfBody } from '../json-bodies.ts';
 import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { PROBLEM_TYPE, type Problem, problem, problemOf, RETRY_AFTER_S } from '../problem.ts';
 import { Schemas, WITHOUT_COMPILERS } from '../schemas.ts';
+import type { Admitted } from './admission.ts';
 import { type Authentication, isProbe } from './authentication.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
@@ -105,17 +106,25 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     if (request.method === 'POST') origins.rejectWithoutPreflight.call(this, request, reply, done);
     else done();
   });
+  const shares = new WeakMap<FastifyRequest, Admitted>();
   app.addHook('onRequest', (request, reply, done) => {
     // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
     if (isProbe(request)) return done();
     try {
       reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
-      const { release } = context.admit(request, bodyBytes(request, config.httpRequestMaxBytes));
-      reply.raw.once('close', release);
+      const share = context.admit(request, bodyBytes(request, config.httpRequestMaxBytes));
+      reply.raw.once('close', share.release);
+      shares.set(request, share);
       done();
     } catch (failure) {
       done(failure as KafkaError);
     }
+  });
+  app.addHook('onSend', (request, _reply, payload, done) => {
+    const bytes = typeof payload === 'string' || Buffer.isBuffer(payload) ? Buffer.byteLength(payload) : 0;
+    // The request may have taken effect, so an error status would be misleading.
+    if (shares.get(request)?.sending(bytes) === false) request.socket.destroy();
+    done();
   });
   app.addHook('onResponse', (request, reply, done) => {
     const { method } = request;

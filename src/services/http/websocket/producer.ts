@@ -10,6 +10,8 @@ import { type ProducerFrame, readProducerFrame, resultFrame, send } from './fram
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
 const MAX_WAITING = 1000;
+/** The memory that a response takes in addition to its text, until it has been sent. */
+const UNSENT_FRAME_BYTES = 512;
 
 export interface ProducerOptions {
   readonly socket: WebSocket;
@@ -61,8 +63,11 @@ export function serveProducer({ socket, client, topic, maxBytes, share, schedule
         sent.push(send(socket, resultFrame(taken[at]!.id, result)));
       };
       await mapInSlices(await produceEach(client, topic, records), respond, scheduler);
+      const unsentBytes = socket.bufferedAmount === 0 ? 0 : socket.bufferedAmount + sent.length * UNSENT_FRAME_BYTES;
+      if (!share.sending(unsentBytes)) socket.terminate();
       // Backpressure: resume reading only after the responses have been sent.
       await Promise.all(sent);
+      share.sending(0);
       share.shrink(takenBytes);
       if (socket.isPaused) socket.resume();
     }
