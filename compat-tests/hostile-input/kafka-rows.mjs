@@ -1,11 +1,14 @@
 /** The attacks on each Kafka API, derived from its request schema. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from '../../dist/protocol/index.js';
 import { framed } from '../fairness/load.mjs';
 import { password } from './target.mjs';
 
 const sizes = { longNames: 600, requests: 200, entries: 20_000 };
+/** How many connections send a request without reading its response, and how long they stay open. */
+const unread = { connections: 40, ms: 2000 };
 const responseTimeoutMs = 60_000;
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
@@ -35,6 +38,9 @@ export function kafkaRows(corpus) {
           try {
             const frames = bodies().map((body) => framed(api, version, body));
             yield attack(name, frames);
+            if (name.startsWith('many entries') && !/of (249|4096) /.test(name) && !api.startsWith('Sasl')) {
+              yield { name: `unread: ${name}`, send: (user) => neverRead(target.ports[listener], user, frames) };
+            }
           } catch (error) {
             // An int8 array cannot hold many distinct values, so it is filled with duplicates instead.
             if (!(error instanceof EncodeError && name.startsWith('many entries'))) throw error;
@@ -96,6 +102,14 @@ function largeSubscriptions(valid) {
   return [{ name: '20 members with large subscriptions', bodies: () => times(20, join) }];
 }
 
+async function neverRead(port, user, frames) {
+  const until = sleep(unread.ms);
+  await Promise.all(times(unread.connections, () => exchange(port, user, frames, undefined, until)));
+  // A request on another connection waits behind the abandoned ones, which would otherwise affect the next attack.
+  await exchange(port, user, frames);
+  return [];
+}
+
 function firstError(value) {
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return 0;
   for (const [name, inner] of Object.entries(value)) {
@@ -110,8 +124,9 @@ function firstError(value) {
  * connection.
  * @param frames a function among them is called for its frame once all earlier responses have arrived
  * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
+ * @param unreadUntil if set, no response is read, and the connection is closed when this promise resolves
  */
-export async function exchange(port, user, frames, stopBefore) {
+export async function exchange(port, user, frames, stopBefore, unreadUntil) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   let isLate = false;
   socket.setNoDelay().setTimeout(responseTimeoutMs, () => {
@@ -140,6 +155,7 @@ export async function exchange(port, user, frames, stopBefore) {
         socket.write(frame());
       }
     }
+    if (unreadUntil !== undefined) return await unreadUntil.then(() => []);
     for await (const frame of responses) if (received.push(frame) === frames.length) break;
     if (isLate) throw new Error(`no response within ${responseTimeoutMs} ms`);
     return received;

@@ -50,6 +50,9 @@ const FREE_FIELD = /value\.(json|data)$|^records\.0\.value$/;
  * request handlers.
  */
 const LEGAL_LENGTH = 4000;
+/** The longest valid topic name, and the longest names of topics and of anything else that reach the handlers. */
+const PARENT_LENGTHS = [249, 1024, 4096];
+const NAME_FIELD = /^(name|topic|topicName|resourceName|groupId|transactionalId)$/;
 const PLACEHOLDER = '<placeholder>';
 
 const FIXED_BY_API: Readonly<Record<string, Values>> = {
@@ -144,6 +147,14 @@ function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, siz
     ];
     return [
       variant('many entries', many(sizes.entries, distinct)),
+      // A response may repeat the name of a parent for each of its entries.
+      ...PARENT_LENGTHS.flatMap((length) => {
+        const parents = namesAbove(complete, path);
+        const rename = (body: unknown) =>
+          parents.reduce((each, at) => replaced(each, complete, at, () => longName(0, length)), body);
+        const bodies = () => many(sizes.entries, distinct)().map(rename);
+        return parents.length === 0 ? [] : [variant(`many entries under names of ${length} characters`, bodies)];
+      }),
       variant(
         'repeated entries',
         many(sizes.entries / 10, (first) => first),
@@ -165,6 +176,13 @@ function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, siz
     variant('legal names', names(sizes.longNames / 2, LEGAL_LENGTH)),
     ...patterns.map(([name, pattern]) => variant(name, () => [withValue(path, () => pattern)])),
   ];
+}
+
+/** The paths of the names in the structs that contain `path`. */
+function namesAbove(value: unknown, [first, ...rest]: Path): Path[] {
+  if (first === undefined) return [];
+  const own = Object.entries(Object(value)).filter(([key, each]) => NAME_FIELD.test(key) && typeof each === 'string');
+  return [...own.map(([key]) => [key]), ...namesAbove(Object(value)[first], rest).map((path) => [first, ...path])];
 }
 
 type Change = (valid: unknown, complete: unknown) => unknown;
