@@ -104,6 +104,35 @@ export function featureRows(corpus) {
       yield { name, send: await prepare(target, (await target.newScene()).name) };
     },
   });
+  /** Keeps the cleaner, the thread for large jobs and the shared threads busy, each with the largest batches it takes. */
+  const mixedDecompression = async (target, topic) => {
+    const create = (name, configs) => http(target, users[1], 'POST', '/topics', { name, partitions: 3, configs });
+    await create('compacted', { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' });
+    await create('converted', { 'compression.type': 'snappy', 'max.message.bytes': '5000' });
+    const batchOf = (bytes, key = 'k') =>
+      zstd([1, bytes].map((size) => recordOf({ key: Buffer.from(key), value: Buffer.alloc(size) })));
+    const [large, shared] = [batchOf(33_500_000), batchOf(2_090_000)];
+    await produce(target, users[1], topic, [[large]]);
+    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
+    return async (user) => {
+      const send = (name, batch, index) => produce(target, user, name, [[batch]], index);
+      const codes = new Set();
+      for (const key of 'abcd') for (const code of await send('compacted', batchOf(33_500_000, key))) codes.add(code);
+      if (user !== users[1]) return [...codes];
+      const isCompacted = () => /compacted-0.*compacted a log/.test(target.log());
+      const endMs = performance.now() + 120_000;
+      const repeat = async (attack) => {
+        while (!isCompacted() && performance.now() < endMs) await attack();
+      };
+      await Promise.all([
+        repeat(() => send('converted', large, 0)),
+        repeat(() => send('converted', shared, 1)),
+        repeat(() => send('converted', shared, 2)),
+        repeat(() => target.request('ListOffsets', 7, { replicaId: -1, topics })),
+      ]);
+      return isCompacted() ? [...codes] : ['not compacted'];
+    };
+  };
   const deadLetters = (name, expected, batches) =>
     row(`dead letters: ${name}`, expected, async (target, topic) => {
       const call = (user, path, body) => http(target, user, body ? 'POST' : 'GET', `/queues/${topic}/${path}`, body);
@@ -211,6 +240,11 @@ export function featureRows(corpus) {
       const send = (user) => produce(target, user, topic, Array(2).fill(Array(4).fill(batch)));
       return async (user) => (await Promise.all(times(100, () => send(user)))).flat();
     }),
+    {
+      ...row('compressed batches: checked, converted, searched and compacted at once', 'NONE', mixedDecompression),
+      // 190 MB, which leaves room for a restore. See "Memory" in ADR 0032.
+      growthLimitMib: 181,
+    },
     row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
       const config = (subject, length) =>
         recordOf({

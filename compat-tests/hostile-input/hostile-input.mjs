@@ -82,7 +82,8 @@ async function run(row) {
   let count = 0;
   try {
     await target.measure();
-    const limitMib = row.expected === undefined ? memoryLimitMib : target.residentMib() + growthLimitMib;
+    const limitMib =
+      row.expected === undefined ? memoryLimitMib : target.residentMib() + (row.growthLimitMib ?? growthLimitMib);
     for await (const attack of row.attacks(target)) {
       if (!attack.name.includes(options.attack)) continue;
       count += 1;

@@ -1,6 +1,6 @@
 import { Writer } from '../wire/writer.ts';
 import type { BatchView } from './batch.ts';
-import { type CompressionType, compress, compressionCode, DEFAULT_MAX_DECOMPRESSED_BYTES } from './compression.ts';
+import { type CompressionType, compress, compressionCode } from './compression.ts';
 import { crc32c } from './crc32c.ts';
 import {
   ATTRIBUTES,
@@ -86,11 +86,19 @@ function batchParts(newRecords: Iterable<NewRecord>, options: BatchOptions): Buf
 /**
  * @internal Builds a batch from some records of another, with a single copy of their bytes. Timestamps are stored
  * relative to the delete horizon or the first record, so each record can grow by ten bytes. If the result would then be
- * too large to decompress, it keeps the base timestamp and the delete horizon of `batch` instead.
+ * larger than `maxBytes`, it keeps the base timestamp and the delete horizon of `batch` instead.
  * @param body the decompressed records of `batch`
  * @param isKept 1 at the index of each record to keep, of which there must be at least one
+ * @param onCopied called once `body` is no longer needed, before the copy is compressed
  */
-export function buildFiltered(batch: BatchView, body: Buffer, isKept: Uint8Array, options: BatchOptions): Buffer {
+export function buildFiltered(
+  batch: BatchView,
+  body: Buffer,
+  isKept: Uint8Array,
+  options: BatchOptions,
+  maxBytes: number,
+  onCopied: () => void,
+): Buffer {
   const fixed = batch.timestampType === 'LogAppendTime' ? batch.exactMaxTimestamp : undefined;
   const forEachKept = (visit: (cursor: RecordCursor, timestamp: number | bigint) => void): void => {
     for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
@@ -109,7 +117,7 @@ export function buildFiltered(batch: BatchView, body: Buffer, isKept: Uint8Array
     bytes += varintSize(size) + size;
     count++;
   });
-  const fits = bytes <= Math.max(DEFAULT_MAX_DECOMPRESSED_BYTES, body.length);
+  const fits = bytes <= Math.max(maxBytes, body.length);
   if (!fits && count === batch.count) return batch.bytes();
   const baseTimestamp = fits ? base! : batch.exactBaseTimestamp;
   const writer = new Writer(fits ? bytes : body.length);
@@ -122,6 +130,7 @@ export function buildFiltered(batch: BatchView, body: Buffer, isKept: Uint8Array
     }
     writer.copy(body, fits ? cursor.offsetDeltaAt : cursor.start, cursor.end);
   });
+  onCopied();
   const { lastOffsetDelta, deleteHorizonMs } = batch;
   const written = { buffers: writer.buffers(), count, lastOffsetDelta, baseTimestamp, maxTimestamp };
   return sealed(Buffer.concat(partsOf(written, fits ? options : { ...options, deleteHorizonMs })));

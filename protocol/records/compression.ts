@@ -38,6 +38,8 @@ export interface CompressOptions {
    * codec's default level.
    */
   readonly level?: number;
+  /** If the result would exceed this size, the codec may stop early with `MESSAGE_TOO_LARGE`, to save memory. */
+  readonly maxBytes?: number;
   /**
    * The batch's format version (magic). For magic 0, lz4 frames are written with the same incorrect header checksum
    * that Kafka writes.
@@ -57,7 +59,7 @@ export interface DecompressOptions {
 /**
  * The default limit on a batch's decompressed size. A 1 MiB batch (the default `message.max.bytes`) can expand to a
  * gigabyte, but real batches stay far below this limit, because clients cap the batch size before compression.
- * Decompressing can take twice this much memory, and rewriting a batch four times (ADR 0032).
+ * Decompressing can take twice this much memory. A broker has a limit of its own (ADR 0032).
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 
@@ -66,11 +68,11 @@ export function compress(type: CompressionType, data: Buffer, options: CompressO
     case 'none':
       return data;
     case 'gzip':
-      return compressGzip(data, options.level);
+      return compressGzip(data, options.level, options.maxBytes);
     case 'snappy':
-      return compressSnappy(data);
+      return compressSnappy(data, options.maxBytes);
     case 'lz4':
-      return compressLz4(data, options.magic === 0);
+      return compressLz4(data, options.magic === 0, options.maxBytes);
     case 'zstd':
       return compressZstd(data, options.level);
   }

@@ -1,12 +1,12 @@
 /**
- * Test cases with batches that are expensive to validate. Most of the batches expand from 0.07 MB to 67 MB when
+ * Test cases with batches that are expensive to validate. Most of the batches expand from 0.03 MB to 33 MB when
  * decompressed.
  */
 import { gzipSync } from 'node:zlib';
 import { Raw } from '../../support/raw.mjs';
 import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';
 
-const recordCount = 67;
+const recordCount = 33;
 const valueBytes = 1_000_000;
 const topic = 'compressed';
 const responseTimeoutMs = 120_000;
@@ -79,7 +79,7 @@ export default [
     run: async (broker) => expectAll(await produce(broker, 90, smallRecords()), 0),
   },
   {
-    name: 'six lookups by timestamp in a batch that decompresses to 67 MB',
+    name: 'six lookups by timestamp in a batch that decompresses to 33 MB',
     async prepare(broker) {
       await createTopic(broker);
       expectAll(await produce(broker), 0);
@@ -99,17 +99,17 @@ export default [
     },
   },
   ...[8, 20].map((count) => ({
-    name: `${count} batches that decompress to 67 MB, produced to a compacted topic in one request`,
+    name: `${count} batches that decompress to 33 MB, produced to a compacted topic in one request`,
     prepare: (broker) => createTopic(broker, { 'cleanup.policy': 'compact' }, count),
     run: async (broker) => expectAll(await produce(broker, count), 0),
   })),
   {
-    name: 'four batches that decompress to 67 MB, produced to a topic that stores them uncompressed',
+    name: 'four batches that decompress to 33 MB, produced to a topic that stores them uncompressed',
     prepare: (broker) => createTopic(broker, { 'compression.type': 'uncompressed' }, 4),
     run: async (broker) => expectAll(await produce(broker, 4), messageTooLarge),
   },
   {
-    name: 'HTTP consumers of a batch that decompresses to 67 MB',
+    name: 'HTTP consumers of a batch that decompresses to 33 MB',
     async prepare(broker) {
       await createTopic(broker);
       expectAll(await produce(broker), 0);
@@ -125,7 +125,7 @@ export default [
     },
   },
   {
-    name: 'compaction of a batch that decompresses to 67 MB',
+    name: 'compaction of a batch that decompresses to 33 MB',
     broker: { settings: ['log.cleaner.backoff.ms=100'] },
     async prepare(broker) {
       await createTopic(broker, {

@@ -39,7 +39,7 @@ function avroList(count) {
 
 /** The kinds of expensive record. Each has its own topic, with the same batch in every partition. */
 const kinds = {
-  huge: { what: 'one record of 67 MB', batch: () => batchOf(1, Buffer.alloc(67_000_000)) },
+  huge: { what: 'one record of 33 MB', batch: () => batchOf(1, Buffer.alloc(33_500_000)) },
   control: { what: '4 MB records of control characters', batch: () => batchOf(3, Buffer.alloc(largestBytes, 1)) },
   lists: {
     what: '4 MB records of empty JSON arrays',
@@ -204,7 +204,7 @@ export default Object.entries(kinds).flatMap(([topic, { what }]) => [
   {
     name: `embedded reads of ${what}`,
     start: startEmbedded,
-    // The memory limit is higher for this topic, because the program that embeds the broker holds two copies of the 67
+    // The memory limit is higher for this topic, because the program that embeds the broker holds two copies of the 33
     // MB record itself.
     memoryLimitMb: topic === 'huge' ? 800 : undefined,
     prepare: (broker) => write(broker, topic),

@@ -21,3 +21,7 @@ export class DecompressedTooLargeError extends KafkaError {
 export function tooLarge(codec: string, maxBytes: number): KafkaError {
   return new DecompressedTooLargeError(codec, maxBytes);
 }
+
+export function outputTooLarge(codec: string, maxBytes: number): KafkaError {
+  return new KafkaError('MESSAGE_TOO_LARGE', `compressed with ${codec}, the records exceed ${maxBytes} bytes`);
+}

@@ -1,7 +1,11 @@
-import { corrupt, tooLarge } from './failures.ts';
+import { corrupt, outputTooLarge, tooLarge } from './failures.ts';
 
-export function compressGzip(data: Buffer, level?: number): Buffer {
-  return process.getBuiltinModule('node:zlib').gzipSync(data, level === undefined ? {} : { level });
+export function compressGzip(data: Buffer, level?: number, maxBytes?: number): Buffer {
+  try {
+    return process.getBuiltinModule('node:zlib').gzipSync(data, { level, maxOutputLength: maxBytes });
+  } catch (failure) {
+    throw maxBytes !== undefined && isTooLarge(failure) ? outputTooLarge('gzip', maxBytes) : failure;
+  }
 }
 
 const MIN_CHUNK_BYTES = 64;

@@ -3,7 +3,7 @@
  * size, rejects the frame headers of magic 0 messages, and is not any faster.
  */
 import { nativeOr } from '../package-require.ts';
-import { corrupt, tooLarge } from './failures.ts';
+import { corrupt, outputTooLarge, tooLarge } from './failures.ts';
 import { decompressLz4Block } from './lz4-block.ts';
 import { compressLz4Block } from './portable-blocks.ts';
 import { xxhash32 } from './xxhash32.ts';
@@ -39,11 +39,23 @@ const BLOCK_DESCRIPTOR = 0x40;
  * Compresses data into an LZ4 frame. Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly
  * includes the frame's magic number.
  */
-export function compressLz4(data: Buffer, brokenChecksum = false): Buffer {
+export function compressLz4(data: Buffer, brokenChecksum = false, maxBytes = Number.POSITIVE_INFINITY): Buffer {
   library ??= nativeOr<Lz4>('lz4-napi', { compressFrameSync: portableFrame });
+  if (data.length > maxBytes && exceeds(library, data, maxBytes)) throw outputTooLarge('lz4', maxBytes);
   const frame = library.compressFrameSync(data);
   if (brokenChecksum) frame[HEADER_BYTES - 1] = headerChecksum(frame, 0, HEADER_BYTES - 1);
   return frame;
+}
+
+/** The library cannot limit its output, so measure it in pieces. Their frames together are only slightly larger. */
+function exceeds(lz4: Lz4, data: Buffer, maxBytes: number): boolean {
+  const pieceBytes = 16 * BLOCK_BYTES;
+  let total = 0;
+  for (let at = 0; at < data.length; at += pieceBytes) {
+    total += lz4.compressFrameSync(data.subarray(at, at + pieceBytes)).length;
+    if (total > maxBytes + pieceBytes) return true;
+  }
+  return false;
 }
 
 function portableFrame(data: Buffer): Buffer {

@@ -3,11 +3,11 @@
  * reads raw snappy, which some clients write.
  */
 import { nativeOr } from '../package-require.ts';
-import { corrupt, MAX_SMALL_PIECES, tooLarge } from './failures.ts';
+import { corrupt, MAX_SMALL_PIECES, outputTooLarge, tooLarge } from './failures.ts';
 import { compressSnappyBlock, decompressSnappyBlock } from './portable-blocks.ts';
 
 interface Snappy {
-  compressSync(data: Buffer): Buffer;
+  compressSync(data: Buffer, options: { copyOutputData: true }): Buffer;
   uncompressSync(data: Buffer, options: { asBuffer: true }): Buffer;
 }
 
@@ -32,13 +32,17 @@ const BLOCK_BYTES = 32 * 1024;
  */
 const MAX_RATIO = 22;
 
-export function compressSnappy(data: Buffer): Buffer {
+export function compressSnappy(data: Buffer, maxBytes = Number.POSITIVE_INFINITY): Buffer {
+  let total = 0;
   const parts: Buffer[] = [HEADER];
   for (let at = 0; at < data.length; at += BLOCK_BYTES) {
-    const block = library().compressSync(data.subarray(at, at + BLOCK_BYTES));
+    // Without the copy, each block would hold on to memory for the largest possible result.
+    const block = library().compressSync(data.subarray(at, at + BLOCK_BYTES), { copyOutputData: true });
     const length = Buffer.allocUnsafe(4);
     length.writeInt32BE(block.length);
     parts.push(length, block);
+    total += block.length;
+    if (total > maxBytes) throw outputTooLarge('snappy', maxBytes);
   }
   return Buffer.concat(parts);
 }

@@ -19,6 +19,8 @@ export interface Zstd {
    * @param allocate may be used for the output
    */
   decompress(data: Buffer, maxBytes: number, allocate?: (bytes: number) => Buffer): Buffer;
+  /** Discards the module if its memory has grown. */
+  trim?(): void;
 }
 
 /**
@@ -50,6 +52,8 @@ const TARGET_TOO_SMALL = -70;
  * within the default limit need less, because discarded modules add up until they are garbage collected.
  */
 const KEEP_MEMORY_BYTES = 192 * 1024 * 1024;
+/** A new module has about 16 MiB, of which only the part that is used takes memory. */
+const TRIM_MEMORY_BYTES = 17 * 1024 * 1024;
 
 export function wasmZstd(): Zstd {
   let loaded: ZstdModule | undefined;
@@ -90,6 +94,9 @@ export function wasmZstd(): Zstd {
   }
 
   return {
+    trim() {
+      if (loaded !== undefined && loaded.HEAPU8.length > TRIM_MEMORY_BYTES) loaded = undefined;
+    },
     compress(data, level) {
       loaded ??= load();
       const capacity = loaded._ZSTD_compressBound(data.length);
@@ -126,6 +133,8 @@ function load(): ZstdModule {
   }
 }
 
+let compiled: object | undefined;
+
 function instantiate(): ZstdModule {
   const require = packageRequire();
   // The package exports only its asynchronous API, so load the Emscripten module file directly.
@@ -133,11 +142,13 @@ function instantiate(): ZstdModule {
   const glue = join(directory, 'zstd.js');
   delete require.cache[glue];
   const module: ZstdModule = require(glue).Module;
+  // The cache would keep the memory of a discarded module alive.
+  delete require.cache[glue];
   // The WebAssembly file is part of the installed package and is read only once, so this code bypasses Samsa's file
   // system abstraction.
   const { readFileSync } = process.getBuiltinModule('node:fs');
   module.instantiateWasm = (imports, receive) => {
-    const compiled = new WebAssembly.Module(readFileSync(join(directory, 'zstd.wasm')));
+    compiled ??= new WebAssembly.Module(readFileSync(join(directory, 'zstd.wasm')));
     const instance = new WebAssembly.Instance(compiled, imports);
     receive(instance);
     return instance.exports;

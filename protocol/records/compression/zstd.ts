@@ -37,6 +37,11 @@ export function decompressZstd(data: Buffer, maxBytes: number, allocate?: (bytes
   }
 }
 
+/** @internal Leaves the WebAssembly memory to the garbage collector if large data has made it grow. */
+export function trimZstd(): void {
+  zstd?.trim?.();
+}
+
 function decompressWith(fallback: (frame: Buffer) => Uint8Array, data: Buffer, maxBytes: number): Buffer {
   const frames = zstdFrames(data);
   if (frames.reduce((sum, { bound }) => sum + bound, 0) > maxBytes) throw tooLarge('zstd', maxBytes);

@@ -79,6 +79,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
       zstd: number('compression.zstd.level'),
     },
     maxDelayMs: broker.samsaSchedulerMaxDelayMs,
+    maxDecompressedBatchBytes: broker.samsaMaxDecompressedBatchBytes,
     checkCompressedRecords: broker.samsaLogCheckCompressedRecords,
     messageTimestampType: text('message.timestamp.type') === 'LogAppendTime' ? 'LogAppendTime' : 'CreateTime',
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),

@@ -42,6 +42,8 @@ export interface LogConfig {
    * `samsa.log.check.compressed.records`: whether to decompress produced batches for validation. Applies to all topics.
    */
   readonly checkCompressedRecords: boolean;
+  /** `samsa.max.decompressed.batch.bytes`. Applies to all topics. */
+  readonly maxDecompressedBatchBytes: number;
   /** `samsa.scheduler.max.delay.ms`. Applies to all topics. */
   readonly maxDelayMs: number;
   /** `message.timestamp.type` */
@@ -119,6 +121,7 @@ export const defaultLogConfig: LogConfig = {
   compressionType: 'producer',
   compressionLevels: { gzip: -1, zstd: 3 },
   checkCompressedRecords: true,
+  maxDecompressedBatchBytes: 32 * 1024 ** 2,
   maxDelayMs: 158_112_000_000,
   messageTimestampType: 'CreateTime',
   messageTimestampBeforeMaxMs: LONG_MAX,

@@ -259,13 +259,15 @@ export class LogReader {
   }
 
   async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {
-    const maxRecordBytes = this.#log.config.maxDecompressedMessageBytes;
+    const { maxDecompressedMessageBytes: maxRecordBytes, maxDecompressedBatchBytes } = this.#log.config;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
-    if (this.#executor === undefined || batch.compression === 'none') return timeLookup.run(input).found;
+    if (this.#executor === undefined || batch.compression === 'none')
+      return timeLookup.run(input, maxDecompressedBatchBytes).found;
     const here = this.#budget.try(() => tryHere(timeLookup, input));
     if (here !== undefined) return here.found;
     try {
-      return (await runElsewhere(timeLookup, input, this.#executor, this.#log.closeSignal)).found;
+      return (await runElsewhere(timeLookup, input, this.#executor, maxDecompressedBatchBytes, this.#log.closeSignal))
+        .found;
     } catch (error) {
       this.#checkReadable();
       throw error;

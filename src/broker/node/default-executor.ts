@@ -27,6 +27,10 @@ export class DefaultExecutor implements Executor {
     return this.#chosen.run(job, input, options);
   }
 
+  asLargeJob(work: () => Promise<void>): Promise<void> {
+    return this.#chosen?.asLargeJob?.(work) ?? work();
+  }
+
   async close(): Promise<void> {
     this.#chosen ??= new InlineExecutor({ clock: this.#clock });
     await this.#chosen.close();

@@ -267,7 +267,7 @@ function openLocalClients(
     warnings.warn('oversized job', (leftOut) =>
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
-  const excerpt = excerptsBy(executor);
+  const excerpt = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
   const ports = { clock, random, network, scheduler, tracing, excerpt, onCorruption, onOversized };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }

@@ -31,7 +31,13 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
   const warn: SharePorts['warn'] = (kind, message) =>
     warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message));
   const settings = () => view.current().settings;
-  const reading = { clock, parked, fetchMemory, buffers, excerpt: excerptsBy(executor) };
+  const reading = {
+    clock,
+    parked,
+    fetchMemory,
+    buffers,
+    excerpt: excerptsBy(executor, config.samsaMaxDecompressedBatchBytes),
+  };
   const deadLetters: DeadLetterPorts = {
     ...reading,
     image,

@@ -13,11 +13,11 @@ const MAX_RESPONSE_BYTES = 64 * 1024 ** 2;
 
 /** Opens a Kafka client that runs in the broker. It decompresses in worker threads, and shares the event loop. */
 export function openClient(
-  { clock, random, network, scheduler, executor }: BrokerPorts,
+  { clock, random, network, scheduler, executor, config: broker }: BrokerPorts,
   config: ClientConfig,
   open?: ConstructorParameters<typeof Cluster>[2],
 ): Cluster {
-  const excerpts = excerptsBy(executor);
+  const excerpts = excerptsBy(executor, broker.samsaMaxDecompressedBatchBytes);
   const excerpt: Excerpt = (batch, limits) => excerpts(batch, { ...limits, maxRecordBytes: MAX_RECORD_BYTES });
   return new Cluster(
     config,

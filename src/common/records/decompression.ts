@@ -5,14 +5,23 @@
  * in the next tier (ADR 0032).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
+import { DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
 import type { Executor, Job } from '../platform/workers/executor.ts';
 
 /** The limit on decompressed size for work done on the event loop. Decompressing this many bytes takes at most 1 ms. */
 export const LOOP_BYTES = 256 * 1024;
 /** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
-const SHARED_THREAD_BYTES = 16 * 1024 ** 2;
+/** The limit for work that several threads may do at once. Anything above it is a large job. */
+export const SHARED_THREAD_BYTES = 2 * 1024 ** 2;
+/** The default of `samsa.max.decompressed.batch.bytes`. */
+export const DEFAULT_MAX_BATCH_BYTES = 32 * 1024 ** 2;
+
+/** The error for a batch above `samsa.max.decompressed.batch.bytes`. */
+export function expansionError(what: string, maxBytes: number): KafkaError {
+  const advice = 'use smaller batches, or raise samsa.max.decompressed.batch.bytes on all brokers';
+  return new KafkaError('MESSAGE_TOO_LARGE', `${what} decompresses to more than ${maxBytes} bytes; ${advice}`);
+}
 
 interface WithRecords {
   /** The bytes of one or more complete record batches. */
@@ -68,21 +77,19 @@ export function tryHere<Input extends WithRecords, Output>(
 
 /**
  * Runs the work in a worker thread, on a copy of `records` made when the job starts. Rejects with the work's error,
- * with `MESSAGE_TOO_LARGE` if a batch exceeds the highest limit, or with an `ExecutorError`.
+ * with `MESSAGE_TOO_LARGE` if a batch exceeds `maxBatchBytes`, or with an `ExecutorError`.
  */
 export async function runElsewhere<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,
   input: Input,
   executor: Executor,
+  maxBatchBytes: number,
   signal?: AbortSignal,
   client?: string,
 ): Promise<Output> {
   const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
     executor.run(job, { input, maxBytes }, { client, signal, isLarge });
-  const output = (await run(SHARED_THREAD_BYTES, false)) ?? (await run(DEFAULT_MAX_DECOMPRESSED_BYTES, true));
+  const output = (await run(SHARED_THREAD_BYTES, false)) ?? (await run(maxBatchBytes, true));
   if (output !== null) return output;
-  throw new KafkaError(
-    'MESSAGE_TOO_LARGE',
-    `a batch of ${input.records.length} bytes decompresses to more than ${DEFAULT_MAX_DECOMPRESSED_BYTES} bytes`,
-  );
+  throw expansionError(`a batch of ${input.records.length} bytes`, maxBatchBytes);
 }

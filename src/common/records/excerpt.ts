@@ -10,7 +10,7 @@ import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
 import type { Executor } from '../platform/workers/executor.ts';
-import { decompression, runElsewhere, tryHere } from './decompression.ts';
+import { DEFAULT_MAX_BATCH_BYTES, decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /**
  * The maximum combined number of records and headers in an excerpt. Decoding that many objects blocks the event loop
@@ -124,13 +124,13 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
 }
 
 /** Returns the function that in-process clients use to extract the requested records from a batch. */
-export function excerptsBy(executor: Executor): Excerpt {
+export function excerptsBy(executor: Executor, maxBatchBytes = DEFAULT_MAX_BATCH_BYTES): Excerpt {
   return async (records, limits, client) => {
     const input = { records, ...limits };
     const isPlain = allBatches(records)[0]!.compression === 'none';
     const { buffer, byteOffset, byteLength } = isPlain
       ? excerpt.run(input)
-      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, undefined, client)));
+      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, maxBatchBytes, undefined, client)));
     return Buffer.from(buffer, byteOffset, byteLength);
   };
 }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { BatchView, records } from '../../../protocol/records/batch.ts';
@@ -54,18 +55,50 @@ describe('a compressed batch', () => {
 
   it('is rejected if it expands too far to be converted within the memory limit', async () => {
     const { log } = await openLog({ compressionType: 'lz4' }, { executor: new WatchedExecutor() });
-    await expect(append(log, compressed(KIB * KIB, {}, 65))).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+    await expect(append(log, compressed(KIB * KIB, {}, 33))).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+  });
+
+  it.each(['gzip', 'lz4', 'snappy'] as const)('is not converted to %s far beyond max.message.bytes', async (type) => {
+    const { log } = await openLog({ compressionType: type }, { executor: new WatchedExecutor() });
+    const value = Buffer.alloc(5e6, randomBytes(200_000));
+    const sent = buildBatch([{ timestamp: NOW, key: null, value }], { compression: 'zstd' });
+    await expect(append(log, sent)).rejects.toThrow(`compressed with ${type}, the records exceed`);
   });
 
   it('is rejected if its decompressed size exceeds the largest decompression limit', async () => {
     const { log } = await openLog({}, { executor: new WatchedExecutor() });
     const tooLarge = compressed(KIB);
     const part = gzipSync(Buffer.alloc(KIB * KIB));
-    const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 65 }, () => part)]);
+    const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 33 }, () => part)]);
     sent.writeInt32BE(sent.length - 12, 8);
     // The timestamp does not matter; setting it recomputes the batch's checksum.
     new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+  });
+});
+
+describe('samsa.max.decompressed.batch.bytes', () => {
+  const refusal = {
+    error: 'MESSAGE_TOO_LARGE',
+    message: expect.stringContaining('samsa.max.decompressed.batch.bytes'),
+  };
+
+  it('is named in the refusal, and admits the batch once it is raised', async () => {
+    const { log } = await openLog({}, { executor: new WatchedExecutor() });
+    const sent = compressed(KIB * KIB, {}, 33);
+    await expect(append(log, sent)).rejects.toMatchObject(refusal);
+    log.updateConfig({ ...log.config, maxDecompressedBatchBytes: 34 * KIB * KIB });
+    await append(log, sent);
+    expect(await log.offsetForTimestamp(NOW + 32)).toMatchObject({ offset: 32 });
+  });
+
+  it('applies to an uncompressed batch only if the topic would compress it', async () => {
+    const { log } = await openLog({ maxMessageBytes: 2 ** 26 }, { executor: new WatchedExecutor() });
+    const sent = compressed(KIB * KIB, { compression: 'none' }, 33);
+    await append(log, sent);
+    expect(await log.offsetForTimestamp(NOW + 32)).toMatchObject({ offset: 32 });
+    log.updateConfig({ ...log.config, compressionType: 'lz4' });
+    await expect(append(log, sent)).rejects.toMatchObject(refusal);
   });
 });
 

@@ -2,6 +2,7 @@
  * Defines the jobs used by the executor tests. This module is also the entry point of the worker threads that run them.
  */
 import { getPriority } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 import type { Job } from '../../../src/common/platform/workers/executor.ts';
 import { serveJobs } from '../../../src/common/platform/workers/worker-host.ts';
@@ -86,6 +87,17 @@ export const priority: Job<null, number> = {
   },
 };
 
+/** Returns the size of the thread's buffers, and then leaves one of the given size to the garbage collector. */
+export const litter: Job<number, number> = {
+  name: 'litter',
+  *run(bytes) {
+    yield;
+    const before = getHeapStatistics().external_memory;
+    Buffer.alloc(bytes);
+    return before;
+  },
+};
+
 interface Plain {
   readonly name: string;
   readonly message: string;
@@ -97,4 +109,4 @@ export const errors: ErrorCodec<Plain> = {
   decode: ({ name, message }) => (name === 'RangeError' ? new RangeError(message) : new Error(message)),
 };
 
-if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, remember, priority], errors);
+if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, remember, priority, litter], errors);

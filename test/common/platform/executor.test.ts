@@ -8,7 +8,7 @@ import { type Executor, InlineExecutor } from '../../../src/common/platform/work
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../../src/common/platform/workers/worker-executor.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { bundle } from '../../support/worker.ts';
-import { die, double, eat, errors, fail, flip, hold, priority, remember } from './executor-jobs.ts';
+import { die, double, eat, errors, fail, flip, hold, litter, priority, remember } from './executor-jobs.ts';
 
 let directory: string;
 let file: string;
@@ -156,7 +156,7 @@ describe('a worker thread executor', () => {
     expect(order).toEqual([2, 4, 6]);
   });
 
-  it('runs large jobs one at a time, in parallel with short jobs, and terminates their threads afterwards', async () => {
+  it('runs large jobs one at a time, in parallel with short jobs, in a thread of their own', async () => {
     const executor = workers({ threads: 1 });
     const [first, second] = [latch(), latch()];
     const held = [first, second].map(({ words }) => executor.run(hold, words, { isLarge: true }));
@@ -169,7 +169,13 @@ describe('a worker thread executor', () => {
     second.open();
     expect(await Promise.all(held)).toEqual(['went on', 'went on']);
     await expect(failed).rejects.toThrow('too much');
-    expect(executor.threadCount).toBe(1);
+    expect(executor.threadCount).toBe(2);
+  });
+
+  it.each([false, true])('frees the buffers that a job has left behind (large: %s)', async (isLarge) => {
+    const executor = workers({ threads: 1 });
+    const before = await executor.run(litter, 30e6, { isLarge });
+    expect((await executor.run(litter, 0, { isLarge })) - before).toBeLessThan(1e6);
   });
 
   it('cancels a queued job that is aborted, and discards the result of a running job that is aborted', async () => {
@@ -222,7 +228,10 @@ describe('a worker thread executor', () => {
 
   it('keeps the process alive for a running job, but not for an idle thread', async () => {
     const script = join(directory, 'main.cjs');
-    await bundle('test/common/platform/executor-main.ts', { outfile: script });
+    await bundle('test/common/platform/executor-main.ts', {
+      outfile: script,
+      logOverride: { 'empty-import-meta': 'silent' },
+    });
     const { stdout, status } = spawnSync(process.execPath, [script, file], {
       encoding: 'utf8',
       timeout: POLL_TIMEOUT_MS,

@@ -131,7 +131,14 @@ export class Preparation {
     }
     this.#job = new AbortController();
     const { signal } = this.#job;
-    this.done = runElsewhere(preparation, input, executor, signal, sender?.client)
+    this.done = runElsewhere(
+      preparation,
+      input,
+      executor,
+      input.config.maxDecompressedBatchBytes,
+      signal,
+      sender?.client,
+    )
       .then(keep, (error) => {
         if (!signal.aborted) this.#failure = failureOf(error, input.name);
       })

@@ -5,11 +5,8 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
 import { withCodec } from '../../../../protocol/records/builder.ts';
-import {
-  type CompressionType,
-  compress,
-  DEFAULT_MAX_DECOMPRESSED_BYTES,
-} from '../../../../protocol/records/compression.ts';
+import { type CompressionType, compress, DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
+import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';
@@ -57,7 +54,12 @@ export function noRoomError(): KafkaError {
  * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
  * exceeds `max.message.bytes`
  */
-export function prepare(buffer: Buffer, found: readonly BatchView[], rules: PrepareRules, maxBytes?: number): Buffer {
+export function prepare(
+  buffer: Buffer,
+  found: readonly BatchView[],
+  rules: PrepareRules,
+  maxBytes = rules.config.maxDecompressedBatchBytes,
+): Buffer {
   const converted = found.map((batch) => prepareBatch(batch, rules, maxBytes));
   if (converted.every((bytes) => bytes === undefined)) return buffer;
   if (converted.length === 1) return converted[0]!;
@@ -83,7 +85,7 @@ export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'chec
 }
 
 /** Prepares one batch. Returns the converted batch if its codec had to change, and undefined otherwise. */
-function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | undefined): Buffer | undefined {
+function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): Buffer | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
   const isCompressed = batch.compression !== 'none';
@@ -103,7 +105,14 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
       return convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules);
     });
   }
-  return work === 'convert' ? convert(batch, targetOf(batch, rules.config), body!, rules) : undefined;
+  if (work !== 'convert') return undefined;
+  const target = targetOf(batch, rules.config);
+  // Only an uncompressed batch can exceed the limits here. Once compressed, it could not be compacted or searched.
+  const limit = rules.config.maxDecompressedBatchBytes;
+  if (body!.length > limit)
+    throw expansionError(`converted to the compression.type of ${rules.name}, the batch`, limit);
+  if (body!.length > maxBytes) throw new DecompressedTooLargeError(target, maxBytes);
+  return convert(batch, target, body!, rules);
 }
 
 let lastMemory: WeakRef<Buffer> | undefined;
@@ -151,13 +160,10 @@ function levelFor(target: CompressionType, bytes: number, config: LogConfig): nu
 }
 
 function convert(batch: BatchView, target: CompressionType, body: Buffer, { config, name }: PrepareRules): Buffer {
-  // Only an uncompressed batch can be this large. Once compressed, it could not be compacted or searched.
-  if (body.length > DEFAULT_MAX_DECOMPRESSED_BYTES) {
-    const excess = `its records have more than ${DEFAULT_MAX_DECOMPRESSED_BYTES} bytes`;
-    throw new KafkaError('MESSAGE_TOO_LARGE', `cannot convert a batch to the compression.type of ${name}: ${excess}`);
-  }
   const level = levelFor(target, body.length, config);
-  const stored = compress(target, body, level === undefined ? {} : { level });
+  // A small result is completed even if it is too large, so that the error can give its size.
+  const maxBytes = Math.max(config.maxMessageBytes, SHARED_THREAD_BYTES);
+  const stored = compress(target, body, level === undefined ? { maxBytes } : { level, maxBytes });
   const sizeInBytes = BATCH_HEADER_BYTES + stored.length;
   if (sizeInBytes > config.maxMessageBytes) {
     throw new KafkaError(

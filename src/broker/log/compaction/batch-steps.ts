@@ -9,12 +9,14 @@ import {
   type NewRecord,
   type Record,
   recordBytes,
-  records,
   recordsIn,
 } from '../../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch, buildFiltered } from '../../../../protocol/records/builder.ts';
+import { DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
+import type { Wait } from '../../../common/platform/workers/executor.ts';
+import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
@@ -24,35 +26,52 @@ const RECORDS_PER_STEP = 256;
 /** A few kilobytes of a compressed batch can hold millions of headers, which take gigabytes once decoded. */
 const MAX_DECODED_HEADERS = 0;
 
+export type Steps<T> = Generator<Wait | undefined, T>;
+
+export interface BatchLimits {
+  /** `max.decompressed.message.bytes` */
+  readonly maxRecordBytes: number;
+  /** `samsa.max.decompressed.batch.bytes` */
+  readonly maxBatchBytes: number;
+  /** Runs steps that need much memory, while no other large job runs. */
+  asLargeJob<T>(steps: Steps<T>): Steps<T>;
+}
+
+/** The decompressed records of a batch, or the messages in the legacy formats (magic 0 and 1). */
+type Body = Buffer | readonly Record[];
+
 export interface IndexOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
   /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
   readonly maxKeys: number;
-  /** `max.decompressed.message.bytes` */
-  readonly maxRecordBytes: number;
+  readonly limits: BatchLimits;
 }
 
 /**
  * Adds a batch's keys to the map. Returns true when the map is full; `map.latestOffset` is then the last offset added.
  */
-export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<undefined, boolean> {
-  const { map, transactions, startOffset, maxKeys, maxRecordBytes } = options;
+export function* indexBatch(batch: BatchView, options: IndexOptions): Steps<boolean> {
+  const { map, transactions, startOffset, limits } = options;
   const isAborted = transactions.pass(batch);
   if (!batch.isControl && !isAborted) {
-    let count = 0;
-    const body = bodyOf(batch, maxRecordBytes);
-    for (const { key, offset } of recordsOf(batch, body)) {
-      if (++count % RECORDS_PER_STEP === 0) yield;
-      if (key === null || offset < startOffset) continue;
-      if (map.size >= maxKeys) return true;
-      if (map.needsGrowth) yield* map.grow();
-      map.put(key, offset);
-    }
-    free(batch, body);
+    const isFull = yield* withBody(batch, limits, (body) => indexRecords(recordsOf(batch, body), options));
+    if (isFull) return true;
   }
   if (batch.lastOffset >= startOffset) map.latestOffset = batch.lastOffset;
+  return false;
+}
+
+function* indexRecords(all: Iterable<Record>, { map, startOffset, maxKeys }: IndexOptions): Steps<boolean> {
+  let count = 0;
+  for (const { key, offset } of all) {
+    if (++count % RECORDS_PER_STEP === 0) yield;
+    if (key === null || offset < startOffset) continue;
+    if (map.size >= maxKeys) return true;
+    if (map.needsGrowth) yield* map.grow();
+    map.put(key, offset);
+  }
   return false;
 }
 
@@ -78,8 +97,7 @@ export interface FilterOptions {
   readonly isUnderReplicated: boolean;
   /** Whether to keep tombstones in the legacy message formats (magic 0 and 1), which have no delete horizon. */
   readonly keepsLegacyTombstones: boolean;
-  /** `max.decompressed.message.bytes` */
-  readonly maxRecordBytes: number;
+  readonly limits: BatchLimits;
 }
 
 /**
@@ -92,7 +110,7 @@ export interface FilterOptions {
  * Tombstones, and markers of transactions without data, get a delete horizon in their first compaction and are removed
  * once it has passed.
  */
-export function* filterBatch(batch: BatchView, options: FilterOptions): Generator<undefined, Buffer | undefined> {
+export function* filterBatch(batch: BatchView, options: FilterOptions): Steps<Buffer | undefined> {
   const { transactions, lastRecords, highWatermark } = options;
   const { isControl } = batch;
   const isObsolete = transactions.pass(batch);
@@ -101,23 +119,21 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
     batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
   if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
 
-  const body = bodyOf(batch, options.maxRecordBytes);
-  const kept = yield* filterRecords(batch, body, isObsolete, options);
-  free(batch, body);
+  const kept = yield* withBody(batch, options.limits, (body) => filterRecords(batch, body, isObsolete, options));
   return kept ?? (staysEmpty ? emptied(batch) : undefined);
 }
 
 /** Returns undefined if no record is retained. */
 function* filterRecords(
   batch: BatchView,
-  body: Buffer | null,
+  body: Body,
   isObsolete: boolean,
   options: FilterOptions,
-): Generator<undefined, Buffer | undefined> {
+): Steps<Buffer | undefined> {
   const { isControl, deleteHorizonMs } = batch;
   // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
-  const read = (): Generator<Record> => recordsOf(batch, body);
-  const isKept = new Uint8Array(Math.max(body === null ? batch.count : Math.min(batch.count, body.length), 0));
+  const read = (): Iterable<Record> => recordsOf(batch, body);
+  const isKept = new Uint8Array(Math.max(Math.min(batch.count, body.length), 0));
   let count = 0;
   let keptCount = 0;
   let hasTombstones = false;
@@ -134,24 +150,48 @@ function* filterRecords(
   const horizonMs = needsHorizon ? horizonAfter(options) : deleteHorizonMs;
   if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
   const header = rebuiltHeaderOf(batch, horizonMs);
-  return body === null ? converted(() => keptOf(read(), isKept), header) : buildFiltered(batch, body, isKept, header);
+  if (!Buffer.isBuffer(body)) return converted(() => keptOf(read(), isKept), header);
+  const maxBytes = batch.compression === 'none' ? Number.POSITIVE_INFINITY : options.limits.maxBatchBytes;
+  return buildFiltered(batch, body, isKept, header, maxBytes, () => free(batch, body));
 }
 
-/** Returns the decompressed records, or null for the legacy message formats (magic 0 and 1). */
-function bodyOf(batch: BatchView, maxRecordBytes: number): Buffer | null {
-  if (batch.magic < 2) return null;
-  const body = recordBytes(batch);
-  checkRecordSizes(batch, body, maxRecordBytes);
-  return body;
+/** Runs `work` on a batch's records, as a large job if they decompress to more than a shared thread may hold. */
+function* withBody<T>(batch: BatchView, limits: BatchLimits, work: (body: Body) => Steps<T>): Steps<T> {
+  function* within(maxBytes: number): Steps<{ readonly result: T } | undefined> {
+    const body = bodyOf(batch, maxBytes, limits.maxRecordBytes);
+    if (body === undefined) return undefined;
+    // Let the thread collect the codec's garbage before a rebuild adds more.
+    if (body.length > SHARED_THREAD_BYTES) yield;
+    const result = yield* work(body);
+    free(batch, body);
+    return { result };
+  }
+  const { maxBatchBytes } = limits;
+  const done = (yield* within(SHARED_THREAD_BYTES)) ?? (yield* limits.asLargeJob(within(maxBatchBytes)));
+  if (done === undefined) throw expansionError(`the batch that ends at offset ${batch.lastOffset}`, maxBatchBytes);
+  return done.result;
+}
+
+/** Returns undefined if the batch decompresses to more than `maxBytes`. */
+function bodyOf(batch: BatchView, maxBytes: number, maxRecordBytes: number): Body | undefined {
+  try {
+    if (batch.magic < 2) return batch.legacyMessages(maxBytes);
+    const body = recordBytes(batch, maxBytes);
+    checkRecordSizes(batch, body, maxRecordBytes);
+    return body;
+  } catch (error) {
+    if (error instanceof DecompressedTooLargeError) return undefined;
+    throw error;
+  }
 }
 
 /** Frees the result of `bodyOf`, unless it is part of the batch, or may belong to the snappy addon. */
-function free({ compression }: BatchView, body: Buffer | null): void {
-  if (body !== null && compression !== 'none' && compression !== 'snappy') freeMemory(body);
+function free({ compression }: BatchView, body: Body): void {
+  if (Buffer.isBuffer(body) && compression !== 'none' && compression !== 'snappy') freeMemory(body);
 }
 
-function recordsOf(batch: BatchView, body: Buffer | null): Generator<Record> {
-  return body === null ? records(batch) : recordsIn(batch, () => body, batch.count, MAX_DECODED_HEADERS);
+function recordsOf(batch: BatchView, body: Body): Iterable<Record> {
+  return Buffer.isBuffer(body) ? recordsIn(batch, () => body, batch.count, MAX_DECODED_HEADERS) : body;
 }
 
 function* keptOf(all: Iterable<Record>, isKept: Uint8Array): Generator<Record> {

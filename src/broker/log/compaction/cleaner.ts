@@ -67,12 +67,14 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   const input: CompactionInput = {
     inbound: newRing(ringBytes),
     outbound: newRing(ringBytes),
+    permits: newRing(0),
     mapBytes,
     mapLoadFactor,
     startOffset,
     aborted: await log.aborted(startOffset, firstUncleanableOffset),
     nowMs: clock.now(),
     maxRecordBytes: log.config.maxDecompressedMessageBytes,
+    maxBatchBytes: log.config.maxDecompressedBatchBytes,
   };
   const cleaning = new Cleaning(log, dirty, options, check, input);
   let failure: unknown;
@@ -101,6 +103,7 @@ class Cleaning {
   readonly #checkLog: () => void;
   readonly #toJob: ChannelWriter<CompactionCommand>;
   readonly #fromJob: ChannelReader<CompactionResponse>;
+  readonly #permits: ChannelWriter<null>;
   readonly #chunkBytes: number;
   #readBytes = 0;
   #writtenBytes = 0;
@@ -110,7 +113,7 @@ class Cleaning {
     dirty: DirtyPart,
     options: CleanerOptions,
     checkLog: () => void,
-    { inbound, outbound }: CompactionInput,
+    { inbound, outbound, permits }: CompactionInput,
   ) {
     this.#log = log;
     this.#dirty = dirty;
@@ -118,6 +121,7 @@ class Cleaning {
     this.#checkLog = checkLog;
     this.#toJob = new ChannelWriter(inbound);
     this.#fromJob = new ChannelReader(outbound);
+    this.#permits = new ChannelWriter(permits);
     // Use chunks small enough that more can be queued in the ring buffer while the job processes one.
     this.#chunkBytes = Math.floor(this.#toJob.maxBytes / 2);
   }
@@ -145,10 +149,11 @@ class Cleaning {
     return { endOffset, readBytes: this.#readBytes, writtenBytes: this.#writtenBytes };
   }
 
-  /** Closes both ring buffers, so that the job stops waiting and exits. */
+  /** Closes the ring buffers, so that the job stops waiting and exits. */
   close(): void {
     this.#toJob.close();
     this.#fromJob.close();
+    this.#permits.close();
   }
 
   /**
@@ -182,6 +187,7 @@ class Cleaning {
       for (;;) {
         const response = await this.#response();
         if (response.type === 'full') isFull = true;
+        else if (response.type === 'large-begin') await this.#permitLargeBatch();
         else if (response.type === 'index') {
           ({ latestOffset } = response);
           return;
@@ -252,8 +258,18 @@ class Cleaning {
       const response = message.value;
       if (response.type === 'end-of-group') return;
       if (response.type === 'aborted') cleaned.stageAborted(response.transaction);
+      else if (response.type === 'large-begin') await this.#permitLargeBatch();
       else if (response.type === 'kept') this.#stage(cleaned, response.batches);
     }
+  }
+
+  /** The turn lasts for one batch and includes no I/O, so a throttled compaction does not hold up producers. */
+  async #permitLargeBatch(): Promise<void> {
+    const turn = async (): Promise<void> => {
+      await settled(this.#permits.value(null));
+      await this.#response();
+    };
+    await (this.#options.executor.asLargeJob?.(turn) ?? turn());
   }
 
   #stage(cleaned: Segment, batches: Float64Array): void {
@@ -291,7 +307,7 @@ class Cleaning {
   async #response(): Promise<CompactionResponse> {
     const message = await settled(this.#fromJob.take());
     this.#check();
-    if ('bytes' in message) throw new TypeError('the compaction job returned bytes while building the offset map');
+    if ('bytes' in message) throw new TypeError('the compaction job returned bytes instead of a response');
     return message.value;
   }
 

@@ -8,11 +8,18 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import type { IntegerKey } from '../../../common/collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
-import type { Job, Wait } from '../../../common/platform/workers/executor.ts';
+import { COLLECT_GARBAGE, type Job } from '../../../common/platform/workers/executor.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import { baseOffsetAt } from '../segments/batch-walk.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
-import { type FilterOptions, filterBatch, type IndexOptions, indexBatch, type LastRecord } from './batch-steps.ts';
+import {
+  type FilterOptions,
+  filterBatch,
+  type IndexOptions,
+  indexBatch,
+  type LastRecord,
+  type Steps,
+} from './batch-steps.ts';
 import { OffsetMap } from './offset-map.ts';
 import { TransactionTracker } from './transaction-tracker.ts';
 
@@ -20,6 +27,8 @@ export interface CompactionInput {
   /** The two ring buffers: `inbound` carries commands and segment bytes, `outbound` carries responses. */
   readonly inbound: SharedArrayBuffer;
   readonly outbound: SharedArrayBuffer;
+  /** Carries the answers to `large-begin`, which cannot wait behind the segment bytes in `inbound`. */
+  readonly permits: SharedArrayBuffer;
   /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
@@ -30,6 +39,8 @@ export interface CompactionInput {
   readonly nowMs: number;
   /** `max.decompressed.message.bytes` */
   readonly maxRecordBytes: number;
+  /** `samsa.max.decompressed.batch.bytes` */
+  readonly maxBatchBytes: number;
 }
 
 /** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
@@ -52,6 +63,8 @@ export type SegmentOptions = Pick<
 >;
 
 export type CompactionResponse =
+  /** Asks for a turn among the large jobs. The next response, `large-end`, ends the turn. */
+  | { readonly type: 'large-begin' | 'large-end' }
   /** Reports that the offset map is full, so the sender must stop sending segment bytes for key collection. */
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
@@ -79,11 +92,10 @@ export const compactionJob: Job<CompactionInput, void> = {
 /** The batches of one chunk can be far larger once they have been compressed again. */
 const MAX_UNSENT_BYTES = 1024 ** 2;
 
-type Steps<T> = Generator<Wait | undefined, T>;
-
 class CompactionSteps {
   readonly #input: ChannelReader<CompactionCommand>;
   readonly #output: ChannelWriter<CompactionResponse>;
+  readonly #permits: ChannelReader<null>;
   readonly #map: OffsetMap;
   readonly #nowMs: number;
   readonly #indexing: IndexOptions;
@@ -96,15 +108,18 @@ class CompactionSteps {
   #isFull = false;
 
   constructor(input: CompactionInput) {
-    const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, aborted, nowMs, maxRecordBytes } = input;
+    const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, aborted, nowMs, maxRecordBytes, maxBatchBytes } =
+      input;
     this.#input = new ChannelReader(inbound);
     this.#output = new ChannelWriter(outbound);
+    this.#permits = new ChannelReader(input.permits);
     this.#map = new OffsetMap(mapBytes);
     this.#nowMs = nowMs;
     const transactions = new TransactionTracker();
     transactions.expect(aborted);
     const maxKeys = Math.floor(this.#map.slots * mapLoadFactor);
-    this.#indexing = { map: this.#map, transactions, startOffset, maxKeys, maxRecordBytes };
+    const limits = { maxRecordBytes, maxBatchBytes, asLargeJob: this.#asLargeJob.bind(this) };
+    this.#indexing = { map: this.#map, transactions, startOffset, maxKeys, limits };
     this.#transactions.onAborted = (transaction) => this.#aborted.push(transaction);
   }
 
@@ -156,7 +171,7 @@ class CompactionSteps {
           deleteRetentionMs,
           isUnderReplicated,
           keepsLegacyTombstones,
-          maxRecordBytes: this.#indexing.maxRecordBytes,
+          limits: this.#indexing.limits,
         };
         return;
       }
@@ -165,9 +180,20 @@ class CompactionSteps {
     }
   }
 
+  /** If the steps fail, the job closes its channels, which ends the turn too. */
+  *#asLargeJob<T>(steps: Steps<T>): Steps<T> {
+    yield* this.#response({ type: 'large-begin' });
+    yield* this.#permits.take();
+    const result = yield* steps;
+    yield COLLECT_GARBAGE;
+    yield* this.#response({ type: 'large-end' });
+    return result;
+  }
+
   *#index(): Steps<void> {
     for (const batch of this.#cut.take()) {
       if (this.#isFull) continue;
+      if (batch.compression !== 'none') yield;
       this.#isFull = yield* indexBatch(batch, this.#indexing);
       if (this.#isFull) yield* this.#response({ type: 'full' });
     }
@@ -178,6 +204,7 @@ class CompactionSteps {
     const measures: number[] = [];
     let keptBytes = 0;
     for (const batch of this.#cut.take()) {
+      if (batch.compression !== 'none') yield;
       const bytes = yield* filterBatch(batch, options);
       for (const transaction of this.#aborted.splice(0)) yield* this.#response({ type: 'aborted', transaction });
       if (bytes === undefined) continue;

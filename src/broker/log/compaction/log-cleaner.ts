@@ -263,9 +263,11 @@ export class LogCleaner {
       }
       this.#failed[work].set(log, conditions);
       if (isCorruption(error)) log.reportCorruption(log.localStartOffset, log.compactable.activeOffset);
+      const isTooLarge = error instanceof KafkaError && error.error === 'MESSAGE_TOO_LARGE';
+      const advice = isTooLarge ? error.message : 'check its segments with samsa dump-log';
       this.#options.logger.error(
         { log: log.compactable.name, err: error },
-        `${work} failed; skipping it until the log is repaired or its config changes; check its segments with samsa dump-log`,
+        `${work} failed; skipping it until the log is repaired or its config changes; ${advice}`,
       );
     }
   }

@@ -322,6 +322,14 @@ export const samsaKeys = {
     valid: '[1000,...]',
     description: 'The pause between passes of the background corruption check.',
   },
+  'samsa.max.decompressed.batch.bytes': {
+    type: 'INT',
+    default: '33554432',
+    importance: 'LOW',
+    valid: '[16777216,...,1073741824]',
+    description:
+      'The size to which a compressed batch may expand. The broker does not accept, compact or search larger ones, or read them for HTTP and queues. It can need four times this much memory. Use the same value on all brokers.',
+  },
   'samsa.mirror.config.dir': {
     type: 'STRING',
     default: null,

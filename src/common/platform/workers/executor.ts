@@ -14,6 +14,9 @@ export interface Wait {
   block(): void;
 }
 
+/** A job yields this to have its thread collect garbage now. On the event loop, it has no effect. */
+export const COLLECT_GARBAGE: Wait = { promise: async () => {}, block: () => {} };
+
 export interface Job<Input, Output> {
   /** The name by which a worker thread looks up the job. */
   readonly name: string;
@@ -53,8 +56,7 @@ export interface RunOptions {
    */
   readonly isLong?: boolean;
   /**
-   * Whether the job needs hundreds of megabytes. Large jobs run one at a time, each in a thread that exits afterwards
-   * to free the memory.
+   * Whether the job may need a hundred megabytes. Large jobs run one at a time, in a thread of their own.
    */
   readonly isLarge?: boolean;
 }
@@ -65,6 +67,8 @@ export interface Executor {
    * worker dies, or with the abort reason if the signal is aborted.
    */
   run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
+  /** Runs `work` in the place of a large job, so that a long job can take its turn among them for a large step. */
+  asLargeJob?(work: () => Promise<void>): Promise<void>;
   /** Terminates all jobs and rejects new ones. */
   close(): Promise<void>;
 }

@@ -5,10 +5,11 @@
 
 import { availableParallelism } from 'node:os';
 import { KeyedMutex, Mutex } from '../../async/mutex.ts';
+import { returnLargeBuffers } from '../allocator.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed, type Executor, type Job, type RunOptions } from './executor.ts';
 import type { ErrorCodec } from './worker-messages.ts';
-import { WorkerThread } from './worker-thread.ts';
+import { type ThreadKind, WorkerThread } from './worker-thread.ts';
 
 export interface WorkerExecutorOptions {
   /** Path to the worker's entry point, a module that calls `serveJobs`. */
@@ -30,7 +31,7 @@ export interface WorkerExecutorOptions {
 const MAX_THREADS = 4;
 const IDLE_MS = 10_000;
 /**
- * The default heap limit per job. It must be large because, although a 64 MiB batch is stored outside the heap, the
+ * The default heap limit per job. It must be large because, although a large batch is stored outside the heap, the
  * records decoded from it are heap objects.
  */
 const MAX_HEAP_MB = 1024;
@@ -55,6 +56,7 @@ export class WorkerExecutor implements Executor {
   readonly #largeJobsByClient = new KeyedMutex();
   /** One listener per signal serves all its jobs, because `addEventListener` takes time linear in their number. */
   readonly #watchers = new WeakMap<AbortSignal, Set<() => void>>();
+  #hasRunLargeJob = false;
   #isClosed = false;
 
   constructor(options: WorkerExecutorOptions) {
@@ -75,10 +77,16 @@ export class WorkerExecutor implements Executor {
         this.#largeJobsByClient.run(client, () => this.#runLarge(job, input, signal)),
         signal,
       );
-    const thread = isLong ? this.#take(true) : await this.#turn(client, signal);
+    const thread = isLong ? this.#take('long') : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
     const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread, client)));
     return this.#abandonable(running, signal);
+  }
+
+  asLargeJob<T>(work: () => Promise<T>): Promise<T> {
+    if (!this.#hasRunLargeJob) returnLargeBuffers();
+    this.#hasRunLargeJob = true;
+    return this.#largeJobs.run(work);
   }
 
   async close(): Promise<void> {
@@ -92,15 +100,11 @@ export class WorkerExecutor implements Executor {
 
   /** Runs a large job after all earlier large jobs have finished. */
   #runLarge<Input, Output>(job: Job<Input, Output>, input: Input, signal: AbortSignal | undefined): Promise<Output> {
-    return this.#largeJobs.run(async () => {
+    return this.asLargeJob(async () => {
       signal?.throwIfAborted();
       if (this.#isClosed) throw closed(job.name);
-      const thread = this.#start();
-      try {
-        return await thread.run(job, input);
-      } finally {
-        await thread.end(closed(job.name));
-      }
+      const thread = this.#take('large');
+      return thread.run(job, input).finally(() => this.#free(thread));
     });
   }
 
@@ -155,20 +159,20 @@ export class WorkerExecutor implements Executor {
   }
 
   /** The most recently used idle thread, or a new one. */
-  #take(isBackground = false): WorkerThread {
-    const free = [...this.#idle].findLast(([thread]) => thread.isBackground === isBackground);
+  #take(kind: ThreadKind = 'short'): WorkerThread {
+    const free = [...this.#idle].findLast(([thread]) => thread.kind === kind);
     if (free !== undefined) {
       const [thread, timer] = free;
       clearTimeout(timer);
       this.#idle.delete(thread);
       return thread;
     }
-    return this.#start(isBackground);
+    return this.#start(kind);
   }
 
-  #start(isBackground = false): WorkerThread {
+  #start(kind: ThreadKind): WorkerThread {
     const { file, errors, maxHeapMb = MAX_HEAP_MB } = this.#options;
-    const thread = new WorkerThread({ file, errors, maxHeapMb, isBackground, onGone: (gone) => this.#forget(gone) });
+    const thread = new WorkerThread({ file, errors, maxHeapMb, kind, onGone: (gone) => this.#forget(gone) });
     this.#all.add(thread);
     return thread;
   }

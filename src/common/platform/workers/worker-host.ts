@@ -2,30 +2,48 @@
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { freeMemory } from '../free-memory.ts';
-import { type Job, runToEnd } from './executor.ts';
+import { COLLECT_GARBAGE, type Job } from './executor.ts';
+import { GarbageLimit } from './garbage.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each job knows its own input, which its caller was held to.
 type AnyJob = Job<any, unknown>;
 
-/** Runs the jobs that are sent to this thread. Call it once, in the worker's entry point. */
-export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
+/**
+ * Runs the jobs that are sent to this thread. Call it once, in the worker's entry point.
+ * @param dropCaches releases memory that the jobs keep for reuse
+ */
+export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCaches = (): void => {}): void {
   if (parentPort === null) throw new Error('serveJobs() must run in a worker thread');
   if (workerData?.isBackground === true) lowerPriority();
   const port = parentPort;
   const byName = new Map(jobs.map((job) => [job.name, job]));
-  port.on('message', ({ job, input, transfer }: JobMessage) => {
+  const garbage = new GarbageLimit(dropCaches);
+  port.on('message', async ({ job, input, transfer }: JobMessage) => {
     let outcome: OutcomeMessage;
     try {
       const found = byName.get(job);
       if (found === undefined) throw new Error(`unknown worker job ${job}`);
-      outcome = { output: runToEnd(found.run(input)) };
+      outcome = { output: await runJob(found, input, garbage) };
     } catch (error) {
       outcome = { error: errors.encode(error) };
     }
+    // The next large job may start as soon as the outcome has arrived.
+    await garbage.check();
     port.postMessage(outcome, 'output' in outcome ? memoryOf(outcome.output) : []);
     for (const buffer of transfer) freeMemory({ buffer });
   });
+}
+
+async function runJob(job: AnyJob, input: unknown, garbage: GarbageLimit): Promise<unknown> {
+  for (const steps = job.run(input); ; ) {
+    const collecting = garbage.check();
+    if (collecting !== undefined) await collecting;
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if (step.value === COLLECT_GARBAGE) await garbage.collectAll();
+    else step.value?.block();
+  }
 }
 
 /** Only Linux has a priority per thread. Elsewhere, `setPriority` would affect the whole process. */

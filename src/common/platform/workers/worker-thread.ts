@@ -6,9 +6,11 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 /** With V8's default, the short-lived garbage of a single job grows each thread by 32 MB. */
 const YOUNG_GENERATION_MB = 6;
 
+/** The jobs that a thread runs. One for long jobs has a low priority on Linux, so that it leaves the CPU to the event loop. */
+export type ThreadKind = 'short' | 'long' | 'large';
+
 export interface WorkerThreadOptions {
-  /** Lowers the thread's priority on Linux, so that it does not take the CPU from the event loop. */
-  readonly isBackground?: boolean;
+  readonly kind?: ThreadKind;
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
   /**
@@ -21,7 +23,7 @@ export interface WorkerThreadOptions {
 }
 
 export class WorkerThread {
-  readonly isBackground: boolean;
+  readonly kind: ThreadKind;
   readonly #worker: Worker;
   readonly #errors: Pick<ErrorCodec, 'decode'>;
   #job:
@@ -29,14 +31,14 @@ export class WorkerThread {
     | undefined;
   #isGone = false;
 
-  constructor({ file, errors, maxHeapMb, isBackground = false, onGone }: WorkerThreadOptions) {
-    this.isBackground = isBackground;
+  constructor({ file, errors, maxHeapMb, kind = 'short', onGone }: WorkerThreadOptions) {
+    this.kind = kind;
     this.#errors = errors;
     // Do not let the worker inherit the process's command-line flags, which may enable a loader or a debugger.
     this.#worker = new Worker(file, {
       name: 'samsa-worker',
       execArgv: [],
-      workerData: { isBackground },
+      workerData: { isBackground: kind === 'long' },
       resourceLimits: { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
     this.#worker.unref();

@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { CompactionAborted } from '../../../../src/broker/log/compaction/compactable-log.ts';
 import { jobErrors } from '../../../../src/broker/log/jobs.ts';
 import type { Log } from '../../../../src/broker/log/log.ts';
@@ -12,7 +13,7 @@ import {
 } from '../../../../src/common/platform/workers/executor.ts';
 import { WorkerExecutor } from '../../../../src/common/platform/workers/worker-executor.ts';
 import { isTried, seeds } from '../../../support/long.ts';
-import { DIRECTORY, openLog, readAll } from '../fixture.ts';
+import { append, DIRECTORY, NOW, openLog, readAll } from '../fixture.ts';
 import { compact, storedBatches } from './fixture.ts';
 import { History } from './history.ts';
 
@@ -140,4 +141,47 @@ describe('compaction in a worker thread', () => {
       }
     },
   );
+});
+
+describe('a batch that expands beyond the limit of the shared threads', () => {
+  /** Creates a log whose first batch has an obsolete record, and expands to `bytes`. */
+  async function withBatchOf(bytes: number) {
+    const bench = await openLog({ ...CONFIG, segmentBytes: 1e6, maxDecompressedBatchBytes: 2 ** 27 });
+    const sent = [1, bytes].map((size) => ({ timestamp: NOW, key: Buffer.from('k'), value: Buffer.alloc(size) }));
+    await append(bench.log, buildBatch(sent, { compression: 'zstd' }));
+    const { config } = bench.log;
+    bench.log.updateConfig({ ...config, segmentBytes: 1 });
+    await bench.log.appendAsFollower(buildBatch([], { baseOffset: 2, lastOffsetDelta: 0 }));
+    bench.log.updateConfig(config);
+    bench.log.updateHighWatermark(bench.log.logEndOffset);
+    return bench;
+  }
+
+  it('takes one turn among the large jobs in each pass, and does no I/O during a turn', async () => {
+    const { log, clock } = await withBatchOf(3e6);
+    const events: string[] = [];
+    const watched: Executor = {
+      run: (job, input, options) => executor.run(job, input, options),
+      asLargeJob: (work) =>
+        executor.asLargeJob(async () => {
+          events.push('begin');
+          await work();
+          events.push('end');
+        }),
+      close: async () => {},
+    };
+    await compact(log, clock, { executor: watched, throttle: async () => void events.push('I/O') });
+    expect(events).toEqual(['I/O', 'begin', 'end', 'I/O', 'begin', 'end', 'I/O']);
+    expect((await storedBatches(log)).map(({ count }) => count)).toEqual([1, 0]);
+  });
+
+  it('is compacted only within samsa.max.decompressed.batch.bytes', async () => {
+    const { log, clock } = await withBatchOf(68e6);
+    const { config } = log;
+    log.updateConfig({ ...config, maxDecompressedBatchBytes: 2 ** 25 });
+    await expect(compact(log, clock, { executor })).rejects.toThrow('raise samsa.max.decompressed.batch.bytes');
+    log.updateConfig(config);
+    await compact(log, clock, { executor });
+    expect((await storedBatches(log)).map(({ count }) => count)).toEqual([1, 0]);
+  });
 });
