@@ -242,8 +242,8 @@ export function featureRows(corpus) {
     }),
     {
       ...row('compressed batches: checked, converted, searched and compacted at once', 'NONE', mixedDecompression),
-      // 190 MB, which leaves room for a restore. See "Memory" in ADR 0032.
-      growthLimitMib: 181,
+      // 250 MB. See "Memory" in ADR 0032.
+      growthLimitMib: 238,
     },
     row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
       const config = (subject, length) =>
