@@ -90,7 +90,7 @@ async function replace(on, id) {
   await cluster.node(id).kill();
   await until(
     'a dry run',
-    async () => /started with an empty disk.*vote/s.test(await samsa(`cluster replace ${id} --dry-run`)),
+    async () => /started with an empty disk.*rejoin the quorum/s.test(await samsa(`cluster replace ${id} --dry-run`)),
     limitMs,
   );
   let started;
