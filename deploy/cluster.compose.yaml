@@ -3,7 +3,7 @@
 # Each node is a broker and a voter of the metadata quorum. One of them may fail, and the cluster goes on.
 x-node: &node
   build:
-    context: ../..
+    context: ..
     dockerfile: deploy/Dockerfile
   healthcheck:
     test: [CMD, samsa-ready]

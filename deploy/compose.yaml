@@ -4,7 +4,7 @@
 services:
   broker:
     build: &samsa
-      context: ../..
+      context: ..
       dockerfile: deploy/Dockerfile
     ports: ['127.0.0.1:9092:9092', '127.0.0.1:8082:8082']
     environment:

@@ -193,6 +193,13 @@ function composeService(name: string): Service {
   return parse(readFileSync(join(DEPLOY, 'compose.yaml'), 'utf8')).services[name];
 }
 
+test.each(['compose.yaml', 'cluster.compose.yaml'])("the services of %s are built from Samsa's Dockerfile", (file) => {
+  const { services } = parse(readFileSync(join(DEPLOY, file), 'utf8'), { merge: true });
+  for (const { build } of Object.values<{ build: { context: string; dockerfile: string } }>(services)) {
+    expect(join(DEPLOY, build.context, build.dockerfile)).toBe(join(DEPLOY, 'Dockerfile'));
+  }
+});
+
 /**
  * Returns the default settings that the Samsa image's start command adds when it is given these environment variables.
  */
