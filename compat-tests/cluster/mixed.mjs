@@ -244,6 +244,8 @@ async function exchange({ cluster, step, ask }) {
 
 /** Elects random leaders while the nodes stall briefly, so that the producer's retries arrive late (ADR 0112). */
 async function shuffleLeaders({ cluster, step, ask }) {
+  // A new leader that does not know the producer yet lets a later batch overtake its first one (KAFKA-15591).
+  await ask('resume 3');
   const ids = cluster.nodes.map(({ id }) => id);
   const raw = await Raw.connect(cluster.node(1).address);
   let isDone = false;
