@@ -77,6 +77,7 @@ const [admin, producer] = [own.admin(), own.producer({ createPartitioner: kafkaj
 
 const sum = (partitions) => partitions.reduce((total, { offset }) => total + Math.max(0, Number(offset)), 0);
 const committed = async () => sum((await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] }))[0].partitions);
+const isGroupEmpty = async () => (await admin.describeGroups(['billing'])).groups[0].members.length === 0;
 
 async function invoiceCount() {
   const raw = await Raw.connect(kafka.address, { responseTimeoutMs: LIMIT_MS });
@@ -142,6 +143,8 @@ try {
   await until('the leader of invoices', () => invoiceCount().catch(() => false), LIMIT_MS);
   await producer.connect();
   for (const client of options.clients.split(',')) {
+    // The clients have no assignor in common, so a killed member of the previous one would keep this one out.
+    await until('an empty group', isGroupEmpty, LIMIT_MS);
     for (const design of options.designs.split(',')) {
       for (const version of options.versions.split(',')) {
         const expected = version === 'fixed' ? 'complete' : designs[design].problem === 'lost' ? 'lost' : 'duplicated';
