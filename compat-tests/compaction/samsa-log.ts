@@ -75,8 +75,9 @@ export async function runSamsa({
     }
   }
   const producers = [...log.compactable.lastRecords()]
-    .sort(([one], [other]) => Number(one) - Number(other))
-    .map(([id, { lastDataOffset, producerEpoch }]) => `${Number(id)}:${lastDataOffset}:${producerEpoch}`);
+    .flatMap((slice) => Array.from({ length: slice.length / 3 }, (_, at) => slice.subarray(3 * at, 3 * at + 3)))
+    .sort(([one], [other]) => one! - other!)
+    .map(([id, producerEpoch, lastDataOffset]) => `${id}:${lastDataOffset}:${producerEpoch}`);
   const response = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
   await log.close();
   // Release replaced segments now, as Kafka's scheduler does in this test.

@@ -5,11 +5,13 @@
  * with the main thread through two shared-memory ring buffers. Equivalent to Kafka's `Cleaner`.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { nextTurn } from '../../../common/async/sleep.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
 import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { Segment } from '../segments/segment.ts';
+import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
 import {
   type CompactionCommand,
@@ -107,6 +109,8 @@ class Cleaning {
   readonly #chunkBytes: number;
   #readBytes = 0;
   #writtenBytes = 0;
+  /** The job has the aborted transactions that start below `to` and end at or below `lastOffset`. */
+  #sentAborted = { to: -1, lastOffset: -1 };
 
   constructor(
     log: CompactableLog,
@@ -140,6 +144,7 @@ class Cleaning {
     }
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     const limits = { segmentBytes, segmentIndexBytes, endOffset: this.#dirty.firstUncleanableOffset };
+    await this.#sendProducers();
     for (const group of groupSegments(sized, limits)) {
       await this.#clean(
         group.map(({ segment }) => segment),
@@ -198,6 +203,35 @@ class Cleaning {
     return latestOffset;
   }
 
+  /**
+   * Sends the producers' last records once for all groups. If they become stale, a batch is at worst kept until the
+   * next compaction: later appends lie beyond the compacted segments, and a truncation aborts the compaction.
+   */
+  async #sendProducers(): Promise<void> {
+    let isFirst = true;
+    for (const slice of this.#log.lastRecords()) {
+      if (!isFirst) await nextTurn(this.#options.clock);
+      isFirst = false;
+      this.#check();
+      await this.#command({ type: 'producers', slice });
+    }
+  }
+
+  /**
+   * The aborted transactions that overlap a segment, except those that were sent for earlier segments, which the job
+   * remembers until their markers. Every producer may have a transaction that spans all the segments.
+   */
+  async #unsentAborted(segment: Segment): Promise<AbortedTransaction[]> {
+    const sent = this.#sentAborted;
+    const seen = { to: this.#log.endOf(segment), lastOffset: -1 };
+    const unsent = await this.#log.aborted(segment.baseOffset, seen.to, ({ firstOffset, lastOffset }) => {
+      seen.lastOffset = lastOffset;
+      return firstOffset >= sent.to || lastOffset > sent.lastOffset;
+    });
+    this.#sentAborted = seen;
+    return unsent;
+  }
+
   /** Compacts a group of segments into a single replacement segment. */
   async #clean(segments: readonly Segment[], legacyHorizonMs: number): Promise<void> {
     const cleaned = await this.#log.newCleaned(segments[0]!);
@@ -205,9 +239,8 @@ class Cleaning {
     try {
       let modifiedMs = 0;
       const send = async (): Promise<void> => {
-        await this.#command({ type: 'group', lastRecords: this.#log.lastRecords() });
         for (const segment of segments) {
-          const aborted = await this.#log.aborted(segment.baseOffset, this.#log.endOf(segment));
+          const aborted = await this.#unsentAborted(segment);
           modifiedMs = await segment.lastModifiedMs();
           this.#check();
           const highWatermark = await this.#log.flushedHighWatermark();

@@ -1,10 +1,10 @@
 /** The cleaner's view of a log: its segments, how far they may be compacted, and how to replace them. */
-import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
 import { Segment } from '../segments/segment.ts';
-import { type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
-import type { LastRecord } from './batch-steps.ts';
+import { type AbortedFilter, type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
+
+const PRODUCERS_PER_SLICE = 2048;
 
 /** Thrown when a compaction is aborted by a truncation, a deletion, a cleanup policy change or broker shutdown. */
 export class CompactionAborted extends Error {
@@ -79,17 +79,27 @@ export class CompactableLog {
     return highWatermark;
   }
 
-  lastRecords(): Map<IntegerKey, LastRecord> {
-    const found = new Map<IntegerKey, LastRecord>();
-    for (const { producerId, producerEpoch, batches } of this.#state.producers.entries()) {
-      found.set(integerKey(producerId), { producerEpoch, lastDataOffset: batches.at(-1)?.lastOffset ?? -1 });
+  /**
+   * Yields the ID, epoch and last data offset (see `LastRecord`) of each producer, in slices. The log may be appended
+   * to between slices. Producers that are added meanwhile come last, and may be left out.
+   */
+  *lastRecords(): Generator<Float64Array> {
+    const { producers } = this.#state;
+    let left = producers.size;
+    let slice: number[] = [];
+    for (const { producerId, producerEpoch, batches } of producers.entries()) {
+      slice.push(producerId, producerEpoch, batches.at(-1)?.lastOffset ?? -1);
+      if (--left === 0) break;
+      if (slice.length < 3 * PRODUCERS_PER_SLICE) continue;
+      yield Float64Array.from(slice);
+      slice = [];
     }
-    return found;
+    if (slice.length > 0) yield Float64Array.from(slice);
   }
 
-  /** The aborted transactions that overlap `[from, to)`. */
-  aborted(from: number, to: number): Promise<AbortedTransaction[]> {
-    return abortedBetween(this.#state.segments.values(this.#state.segments.floor(from)?.[0]), from, to);
+  /** The aborted transactions that overlap `[from, to)`. See `abortedBetween`. */
+  aborted(from: number, to: number, isWanted?: AbortedFilter): Promise<AbortedTransaction[]> {
+    return abortedBetween(this.#state.segments.values(this.#state.segments.floor(from)?.[0]), from, to, isWanted);
   }
 
   /**

@@ -6,7 +6,7 @@
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
-import type { IntegerKey } from '../../../common/collections/safe-keys.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
 import { COLLECT_GARBAGE, type Job } from '../../../common/platform/workers/executor.ts';
 import { batchFault } from '../appends/batch-fault.ts';
@@ -53,7 +53,8 @@ export type CompactionCommand =
    */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
   | { readonly type: 'end-of-index' }
-  | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord> }
+  /** A slice of `CompactableLog.lastRecords`. All slices precede the first `segment`. */
+  | { readonly type: 'producers'; readonly slice: Float64Array }
   | ({ readonly type: 'segment'; readonly aborted: readonly AbortedTransaction[] } & SegmentOptions)
   | { readonly type: 'end-of-group' };
 
@@ -102,7 +103,7 @@ class CompactionSteps {
   readonly #transactions = new TransactionTracker();
   readonly #aborted: AbortedTransaction[] = [];
   readonly #cut = new CutBatches();
-  #lastRecords: ReadonlyMap<IntegerKey, LastRecord> = new Map();
+  readonly #lastRecords = new Map<IntegerKey, LastRecord>();
   /** The filter options while a segment is being filtered. Undefined during the earlier pass that collects keys. */
   #filtering: FilterOptions | undefined;
   #isFull = false;
@@ -156,9 +157,16 @@ class CompactionSteps {
         return;
       case 'end-of-index':
         return yield* this.#response({ type: 'index', latestOffset: this.#map.latestOffset });
-      case 'group':
-        this.#lastRecords = command.lastRecords;
+      case 'producers': {
+        const { slice } = command;
+        for (let at = 0; at < slice.length; at += 3) {
+          this.#lastRecords.set(integerKey(slice[at]!), {
+            producerEpoch: slice[at + 1]!,
+            lastDataOffset: slice[at + 2]!,
+          });
+        }
         return;
+      }
       case 'segment': {
         const { aborted, highWatermark, deleteRetentionMs, isUnderReplicated, keepsLegacyTombstones } = command;
         this.#transactions.expect(aborted);

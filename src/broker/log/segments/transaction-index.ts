@@ -22,6 +22,9 @@ export interface AbortedTransaction {
   readonly lastStableOffset: number;
 }
 
+/** Is called in marker order. */
+export type AbortedFilter = (transaction: AbortedTransaction) => boolean;
+
 /**
  * Returns the aborted transactions that overlap the offset range `[from, to)`. The first element of `segments` must be
  * the segment that contains `from`.
@@ -30,10 +33,11 @@ export async function abortedBetween(
   segments: Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>,
   from: number,
   to: number,
+  isWanted?: AbortedFilter,
 ): Promise<AbortedTransaction[]> {
   const found: AbortedTransaction[] = [];
   for (const segment of [...segments]) {
-    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, found)) break;
+    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, found, isWanted)) break;
   }
   return found;
 }
@@ -76,10 +80,10 @@ export class TransactionIndex {
    * Collects the aborted transactions that overlap `[from, to)` in the `into` array. Returns true if later segments
    * cannot contain any more of them. See `abortedBetween`.
    */
-  collect(from: number, to: number, into: AbortedTransaction[]): boolean {
+  collect(from: number, to: number, into: AbortedTransaction[], isWanted?: AbortedFilter): boolean {
     for (let entry = 0; entry < this.#count; entry++) {
       const aborted = this.at(entry);
-      if (aborted.lastOffset >= from && aborted.firstOffset < to) into.push(aborted);
+      if (aborted.lastOffset >= from && aborted.firstOffset < to && (isWanted?.(aborted) ?? true)) into.push(aborted);
       if (aborted.lastStableOffset >= to) return true;
     }
     return false;
