@@ -51,9 +51,13 @@ function describe(partition: TopicPartition, context: RequestContext, broker: Br
 }
 
 function activeProducers({ producers }: Log) {
-  return Array.from(producers.entries(), ({ batches, currentTransactionFirstOffset, ...producer }) => ({
-    ...producer,
-    lastSequence: batches.at(-1)?.lastSequence ?? -1,
-    currentTxnStartOffset: currentTransactionFirstOffset,
+  // Rest and spread syntax would be several times slower, and a log may have hundreds of thousands of producers.
+  return Array.from(producers.entries(), (entry) => ({
+    producerId: entry.producerId,
+    producerEpoch: entry.producerEpoch,
+    lastSequence: entry.batches.at(-1)?.lastSequence ?? -1,
+    lastTimestamp: entry.lastTimestamp,
+    coordinatorEpoch: entry.coordinatorEpoch,
+    currentTxnStartOffset: entry.currentTransactionFirstOffset,
   }));
 }

@@ -181,7 +181,7 @@ export class LogShortener {
   }
 
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
-  producersAt(offset: number, producers: ProducerState): Promise<void> {
+  producersAt(offset: number, producers: ProducerState, { needsOnlyOpen = false } = {}): Promise<void> {
     const { logger, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     const { storage, segments, snapshots, logStartOffset, localStart } = this.#log;
     return rebuildProducers({
@@ -194,6 +194,7 @@ export class LogShortener {
       producerIdExpirationMs,
       logger,
       localStart,
+      needsOnlyOpen,
       nowMs: expiryNow(this.#options),
     });
   }
@@ -207,7 +208,7 @@ export class LogShortener {
     const log = this.#log;
     if (offset <= log.logStartOffset || log.config.tiering === null) return false;
     const producers = new ProducerState(this.#options.topicPartition);
-    await this.producersAt(offset, producers);
+    await this.producersAt(offset, producers, { needsOnlyOpen: true });
     return log.noteLocalStart(producers);
   }
 

@@ -3,7 +3,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
-import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/producer-snapshot.ts';
+import { encodeProducerSnapshot, isValidProducerSnapshot } from './appends/producer-snapshot.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
@@ -134,7 +134,7 @@ export class TieredLog {
     check();
     const path = (): string => `${storage.directory}/${segmentFileName(offset, '.snapshot')}`;
     const written = state.snapshots.has(offset) ? await storage.fs.readFile(path()).catch(() => null) : null;
-    if (written !== null && decodeProducerSnapshot(written) !== undefined) return written;
+    if (written !== null && isValidProducerSnapshot(written)) return written;
     check();
     // Rebuild the missing snapshot, since crash recovery does not write snapshots at segment boundaries.
     const snapshot = await this.#rebuildSnapshot(offset);

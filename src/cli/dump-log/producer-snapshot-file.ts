@@ -1,8 +1,7 @@
 import { codec } from '../../../protocol/codec.ts';
 import { producerSnapshot } from '../../../protocol/schema/records/producer-snapshot.ts';
-import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
-import { decodeProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
+import { hasValidChecksum, isValidProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
 import { count } from '../../common/collections/wording.ts';
 import { optionalLong } from './java-text.ts';
 import type { Verdict } from './verdict.ts';
@@ -41,13 +40,8 @@ function faultOf(bytes: Buffer): string | undefined {
   if (bytes.length < VERSION_BYTES) return `it has ${bytes.length} bytes, too few for a snapshot`;
   const version = bytes.readInt16BE(0);
   if (version !== VERSION) return `it has version ${version}, expected ${VERSION}`;
-  try {
-    if (decodeProducerSnapshot(bytes) === undefined) return 'its checksum is invalid';
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
-    return `it cannot be read: ${error.message}`;
-  }
-  return undefined;
+  if (!hasValidChecksum(bytes)) return 'its checksum is invalid';
+  return isValidProducerSnapshot(bytes) ? undefined : 'it cannot be read: its producer count does not match its size';
 }
 
 /** Decrements a sequence number, wrapping around from 0 to 2^31 − 1. */

@@ -179,15 +179,13 @@ export class WriteCollector {
   openTransaction(partition: Partition, nowMs: number): OpenTransaction | null {
     const { lastStableOffset, highWatermark, producers } = partition.log;
     if (lastStableOffset >= highWatermark) return null;
-    for (const { producerId, currentTransactionFirstOffset } of producers.entries()) {
-      if (currentTransactionFirstOffset !== lastStableOffset) continue;
-      const writer = this.#writers.peek(producerId);
-      const sinceMs = this.#heldSince(partition, nowMs);
-      if (writer === undefined) return { sinceMs, producer: null };
-      const { client, isConnected } = writer.producer;
-      return { sinceMs, producer: { client, isConnected, transactionalId: writer.transactionalId } };
-    }
-    return null;
+    const [oldest] = producers.ongoing();
+    if (oldest?.currentTransactionFirstOffset !== lastStableOffset) return null;
+    const writer = this.#writers.peek(oldest.producerId);
+    const sinceMs = this.#heldSince(partition, nowMs);
+    if (writer === undefined) return { sinceMs, producer: null };
+    const { client, isConnected } = writer.producer;
+    return { sinceMs, producer: { client, isConnected, transactionalId: writer.transactionalId } };
   }
 
   #heldSince(partition: Partition, nowMs: number): number {

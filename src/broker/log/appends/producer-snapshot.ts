@@ -2,11 +2,15 @@
  * Encodes and decodes Kafka's `.snapshot` files. Each one stores a log's producer state as of the offset in its file
  * name.
  */
-import { codec } from '../../../../protocol/codec.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
-import { producerSnapshot } from '../../../../protocol/schema/records/producer-snapshot.ts';
-import { writeInt16, writeInt32, writeInt64 } from '../../../../protocol/wire/integers.ts';
-import { Reader } from '../../../../protocol/wire/reader.ts';
+import {
+  readInt16,
+  readInt32,
+  readInt64,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from '../../../../protocol/wire/integers.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 
 const VERSION = 1;
@@ -46,27 +50,48 @@ export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Buffer
   return bytes;
 }
 
-/** Returns `undefined` if the snapshot is corrupt or empty, or has an unknown version. */
-export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
-  if (bytes.length < ENTRIES_AT || bytes.readInt16BE(0) !== VERSION) return undefined;
-  if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, ENTRIES_AT)) return undefined;
-  const { producerEntries } = codec(producerSnapshot, VERSION).decode(new Reader(bytes, VERSION_BYTES));
-  return producerEntries.map((entry) => ({
-    producerId: entry.producerId,
-    producerEpoch: entry.epoch,
-    coordinatorEpoch: entry.coordinatorEpoch,
-    lastTimestamp: entry.timestamp,
-    currentTransactionFirstOffset: entry.currentTxnFirstOffset,
-    batches:
-      entry.lastOffset < 0
-        ? []
-        : [
-            {
-              lastSequence: entry.lastSequence,
-              lastOffset: entry.lastOffset,
-              offsetDelta: entry.offsetDelta,
-              timestamp: entry.timestamp,
-            },
-          ],
-  }));
+/** Returns false if the snapshot is corrupt or empty, or has an unknown version. */
+export function isValidProducerSnapshot(bytes: Buffer): boolean {
+  if (bytes.length < HEADER_BYTES || readInt16(bytes, 0) !== VERSION) return false;
+  const count = readInt32(bytes, ENTRIES_AT);
+  return count >= 0 && bytes.length >= producerSnapshotBytes(count) && hasValidChecksum(bytes);
+}
+
+export function hasValidChecksum(bytes: Buffer): boolean {
+  return bytes.length >= ENTRIES_AT && bytes.readUInt32BE(CRC_AT) === crc32c(bytes, ENTRIES_AT);
+}
+
+/**
+ * Returns the entries for which `isWanted` holds, or `undefined` if the snapshot is not valid. The others are never in
+ * memory together.
+ */
+export function decodeProducerSnapshot(
+  bytes: Buffer,
+  isWanted: (entry: ProducerEntry) => boolean = () => true,
+): ProducerEntry[] | undefined {
+  if (!isValidProducerSnapshot(bytes)) return undefined;
+  const entries: ProducerEntry[] = [];
+  const end = producerSnapshotBytes(readInt32(bytes, ENTRIES_AT));
+  for (let at = HEADER_BYTES; at < end; at += ENTRY_BYTES) {
+    const entry = entryAt(bytes, at);
+    if (isWanted(entry)) entries.push(entry);
+  }
+  return entries;
+}
+
+function entryAt(bytes: Buffer, at: number): ProducerEntry {
+  const last = {
+    lastSequence: readInt32(bytes, at + 10),
+    lastOffset: readInt64(bytes, at + 14),
+    offsetDelta: readInt32(bytes, at + 22),
+    timestamp: readInt64(bytes, at + 26),
+  };
+  return {
+    producerId: readInt64(bytes, at),
+    producerEpoch: readInt16(bytes, at + 8),
+    coordinatorEpoch: readInt32(bytes, at + 34),
+    lastTimestamp: last.timestamp,
+    currentTransactionFirstOffset: readInt64(bytes, at + 38),
+    batches: last.lastOffset < 0 ? [] : [last],
+  };
 }

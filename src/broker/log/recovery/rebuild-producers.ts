@@ -4,7 +4,7 @@ import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map
 import type { IntegerSet } from '../../../common/collections/safe-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { batchFault } from '../appends/batch-fault.ts';
-import { isExpired } from '../appends/producer-entry.ts';
+import { isExpired, type ProducerEntry } from '../appends/producer-entry.ts';
 import { decodeProducerSnapshot } from '../appends/producer-snapshot.ts';
 import type { ProducerState } from '../appends/producer-state.ts';
 import { segmentFileName } from '../directories/file-names.ts';
@@ -21,6 +21,8 @@ export interface RebuildOptions {
   readonly offset: number;
   /** Used if no snapshot is left. */
   readonly localStart: LocalStartFacts | undefined;
+  /** Allows leaving out the producers that have no open transaction at `offset`. */
+  readonly needsOnlyOpen?: boolean;
   readonly nowMs: number;
   readonly producerIdExpirationMs: number;
   readonly logger: Logger;
@@ -41,12 +43,14 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   for (const at of usable) {
     const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
     const bytes = storage.fs.startup.readFile(path);
-    const entries = bytes === null ? undefined : decodeProducerSnapshot(bytes);
+    // A replay may open a transaction for any of the producers.
+    const isWanted = (entry: ProducerEntry): boolean =>
+      options.needsOnlyOpen && at === offset
+        ? entry.currentTransactionFirstOffset >= 0
+        : !isExpired(entry, nowMs, options.producerIdExpirationMs);
+    const entries = bytes === null ? undefined : decodeProducerSnapshot(bytes, isWanted);
     if (entries !== undefined) {
-      producers.reset(
-        at,
-        entries.filter((entry) => !isExpired(entry, nowMs, options.producerIdExpirationMs)),
-      );
+      producers.reset(at, entries);
       from = at;
       break;
     }

@@ -7,7 +7,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches } from '../../../../protocol/records/batch.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
+import { isValidProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
 import { type EpochEntry, parseEpochs } from '../../log/directories/checkpoint-file.ts';
 import type { SearchedSegment } from '../../log/remote-part.ts';
 import { cutBatches, type LocatedBatch, lastOffsetAt } from '../../log/segments/batch-walk.ts';
@@ -107,7 +107,7 @@ export class StoredSegment implements SearchedSegment {
   }
 
   producerSnapshot(): Promise<Buffer> {
-    return this.#index('producerSnapshot', (bytes) => decodeProducerSnapshot(bytes) && bytes);
+    return this.#index('producerSnapshot', (bytes) => (isValidProducerSnapshot(bytes) ? bytes : undefined));
   }
 
   epochs(): Promise<EpochEntry[]> {
