@@ -140,6 +140,7 @@ class CompactionSteps {
   close(): void {
     this.#input.close();
     this.#output.close();
+    this.#map.free();
   }
 
   *#handleCommand(command: CompactionCommand): Steps<void> {

@@ -1,6 +1,7 @@
 /**
  * The latest offset of each key, in bounded memory. Stores a hash instead of the key, like Kafka's `SkimpyOffsetMap`.
  */
+import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { KeyHash } from './key-hash.ts';
 
 /** The size of one entry, which consists of a 128-bit hash and an offset. Kafka's entries are the same size. */
@@ -9,6 +10,8 @@ const WORDS = 4;
 const FIRST_CAPACITY = 1024;
 /** The load factor above which the table grows, up to its maximum size. */
 const GROW_ABOVE = 0.75;
+/** Both tables exist during a rehash, so a table above this fraction of the maximum size gets all of it at once. */
+const MAX_INTERIM_SHARE = 0.25;
 /** The number of slots rehashed between yields (about 0.5 ms of work). */
 const SLOTS_PER_STEP = 4096;
 
@@ -28,7 +31,7 @@ export class OffsetMap {
   #size = 0;
   #table: Table;
 
-  /** @param maxBytes the maximum table size. Memory usage briefly exceeds it by 50% while the table grows. */
+  /** @param maxBytes the maximum table size. Memory usage briefly exceeds it by up to 25% while the table grows. */
   constructor(maxBytes: number) {
     this.slots = Math.floor(maxBytes / ENTRY_BYTES);
     this.#table = newTable(Math.min(FIRST_CAPACITY, this.slots));
@@ -47,7 +50,7 @@ export class OffsetMap {
   /** Rehashes the map into a larger table, yielding periodically. */
   *grow(): Generator<undefined, void> {
     const { hashes, offsets, capacity } = this.#table;
-    const larger = newTable(Math.min(capacity * 2, this.slots));
+    const larger = newTable(capacity * 2 > this.slots * MAX_INTERIM_SHARE ? this.slots : capacity * 2);
     for (let slot = 0; slot < capacity; slot++) {
       if (slot % SLOTS_PER_STEP === 0) yield;
       if (offsets[slot] === 0) continue;
@@ -56,7 +59,14 @@ export class OffsetMap {
       larger.hashes.set(words, to * WORDS);
       larger.offsets[to] = offsets[slot]!;
     }
+    this.free();
     this.#table = larger;
+  }
+
+  /** Releases the table without waiting for the garbage collector. The map must not be used afterwards. */
+  free(): void {
+    freeMemory(this.#table.hashes);
+    freeMemory(this.#table.offsets);
   }
 
   put(key: Buffer, offset: number): void {

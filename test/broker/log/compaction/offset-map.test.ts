@@ -31,6 +31,20 @@ describe('OffsetMap', () => {
     );
   });
 
+  it('takes at most a quarter more than its maximum size while it grows', () => {
+    const maxBytes = 12 * 1024 ** 2;
+    const before = process.memoryUsage().arrayBuffers;
+    const map = new OffsetMap(maxBytes);
+    const key = Buffer.alloc(4);
+    let peak = 0;
+    while (map.size < 0.6 * map.slots) {
+      if (map.needsGrowth) for (const _ of map.grow()) peak = Math.max(peak, process.memoryUsage().arrayBuffers);
+      key.writeInt32BE(map.size);
+      map.put(key, map.size);
+    }
+    expect(peak - before).toBeLessThan(1.25 * maxBytes);
+  });
+
   it('can hold exactly one key for every 24 bytes of memory that it is given', () => {
     const map = new OffsetMap(24 * 10 + 23);
     for (let key = 0; key < 10; key++) put(map, Buffer.from([key]), key);
