@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { TimelineMap } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../../src/common/config/mirror-keys.ts';
 import { GroupFixture } from '../support/group-fixture.ts';
 
@@ -57,6 +58,18 @@ describe('the offsets of a mirror topic', () => {
     promote();
     await wait(6.25);
     expect(await fixture.committed()).toEqual(offsets);
+  });
+
+  it('are renewed without visiting every open transaction for each offset', async () => {
+    const { fixture, wait } = await mirroring();
+    const offsets = Object.fromEntries(Array.from({ length: 300 }, (_, partition) => [`orders-${partition}`, 1]));
+    await fixture.commit(offsets);
+    for (let producerId = 0; producerId < 100; producerId++)
+      await fixture.commitInTransaction({ 'own-0': 1 }, { producerId });
+    const lookups = vi.spyOn(TimelineMap.prototype, 'get');
+    onTestFinished(() => lookups.mockRestore());
+    await wait(1.25);
+    expect(lookups.mock.calls.length).toBeLessThan(300 * 100);
   });
 
   it('are not renewed over the offset of an open transaction', async () => {

@@ -106,6 +106,21 @@ export class OffsetStore {
     return false;
   }
 
+  /** Like `hasPending`, but visits the open transactions only once. The result is valid until the next replay. */
+  pendingLookup(): OffsetStore['hasPending'] {
+    const groups = new Map<string, Map<string, Set<number>>>();
+    for (const tree of this.#pending.values()) {
+      for (const groupId of tree.groupIds()) {
+        const topics = getOrInsert(groups, groupId, () => new Map<string, Set<number>>());
+        for (const [topic, offsets] of tree.group(groupId)!.entries()) {
+          const partitions = getOrInsert(topics, topic, () => new Set<number>());
+          for (const partition of offsets.keys()) partitions.add(partition);
+        }
+      }
+    }
+    return (groupId, topic, partition) => groups.get(groupId)?.get(topic)?.has(partition) === true;
+  }
+
   /** Whether an open transaction has pending offsets for the group. */
   hasOpenTransaction(groupId: string): boolean {
     for (const tree of this.#pending.values()) if (tree.group(groupId) !== undefined) return true;
