@@ -3,6 +3,7 @@ import {
   aclSize,
   CopyBudget,
   CopyTotal,
+  chargeCompaction,
   chargeCount,
   configsSize,
   NOTHING,
@@ -42,6 +43,11 @@ export function memoryWarnings(backup: Backup): string[] {
   chargePartitions(
     total,
     topics.flatMap(({ partitions }) => partitions),
+  );
+  chargeCompaction(
+    total,
+    'restore',
+    topics.map(({ configs }) => configs['cleanup.policy']),
   );
   const sizes = [
     ['topic configs', topics.map(({ configs }) => configsSize(Object.entries(configs)))],

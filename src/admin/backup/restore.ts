@@ -47,7 +47,15 @@ import {
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
 import { totalLimit } from '../copy/limits.ts';
-import { CopyBudget, CopyTotal, chargeCount, configsSize, quotaSize, schemaSize } from '../copy/metadata-limits.ts';
+import {
+  CopyBudget,
+  CopyTotal,
+  chargeCompaction,
+  chargeCount,
+  configsSize,
+  quotaSize,
+  schemaSize,
+} from '../copy/metadata-limits.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
@@ -420,6 +428,11 @@ function selectTargets(
   const logs = selected.flatMap(({ partitions }) => partitions);
   for (const { endOffset } of logs) checkOffset(endOffset);
   chargePartitions(total, logs);
+  chargeCompaction(
+    total,
+    'restore',
+    targets.map(({ topic }) => topic.configs.get('cleanup.policy')),
+  );
   const names = new Set<string>();
   const budget = new CopyBudget(total, 'topic configs', DIVIDE);
   for (const { source: from, topic } of targets) {

@@ -20,6 +20,7 @@ export interface Size {
   readonly chars: number;
 }
 
+const MIB = 1024 ** 2;
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 /** The default of `samsa.mirror.max.producers`. */
@@ -41,12 +42,19 @@ const LIMITS = {
   'aborted transactions': { entries: UNLIMITED, chars: 0, entryBytes: 70 },
   /** The scheduler's index, and the set in which a promotion collects them. Payloads stay on disk. */
   'delayed messages': { entries: UNLIMITED, chars: 0, entryBytes: 200 },
+  /** An entry is a MiB of `CLEANER_MIB`. */
+  'compacted topics': { entries: UNLIMITED, chars: 0, entryBytes: MIB },
 };
 type Kind = keyof typeof LIMITS;
 
-const MIB = 1024 ** 2;
 /** Enough to restore 20,000 empty partitions in 2,000 topics, with 50,000 ACLs and 50,000 offsets. */
 const DEFAULT_MAX_MEMORY_BYTES = 315 * MIB;
+
+/**
+ * What a copy sets aside for the cleaner, which all logs share. The cleaner takes up to about 240 MiB, and the default total
+ * leaves room for the rest. A mirror, which also sets memory aside for producers, would have none left with more.
+ */
+const CLEANER_MIB = { restore: 150, mirror: 80 };
 
 /** What one range of a queue's record states counts as. */
 const STATE_CHARS = 32;
@@ -216,6 +224,25 @@ export class CopyBudget {
 /** Charges a kind that has no characters. */
 export function chargeCount(total: CopyTotal, kind: Kind, entries: number, advice: string): void {
   new CopyBudget(total, kind, advice).charge({ entries, chars: 0 });
+}
+
+/**
+ * Sets memory aside for the cleaner's offset map and large batches, if any topic is compacted.
+ * @param policies the `cleanup.policy` of each copied topic
+ */
+export function chargeCompaction(
+  total: CopyTotal,
+  copy: keyof typeof CLEANER_MIB,
+  policies: readonly (string | undefined)[],
+): void {
+  if (!policies.some((policy) => policy?.includes('compact'))) return;
+  const mib = CLEANER_MIB[copy];
+  chargeCount(
+    total,
+    'compacted topics',
+    mib,
+    `any number of them takes ${mib} MB, so copy them separately with --topics`,
+  );
 }
 
 export function sumOf(a: Size, b: Size): Size {

@@ -22,6 +22,7 @@ import { mapInSlices, runInSlices } from '../copy/limits.ts';
 import {
   CopyBudget,
   CopyTotal,
+  chargeCompaction,
   chargeCount,
   configsSize,
   MAX_PARTITIONS,
@@ -151,6 +152,10 @@ export class MetadataSync {
     );
     await this.total.allOrNothing(async () => {
       this.#checkPartitionCount(topics);
+      chargeCompaction(this.total, 'mirror', [
+        ...topics.map(({ configs }) => configs['cleanup.policy']),
+        ...this.#ownTopics().map((name) => localTopic(name)!.configs.get('cleanup.policy')),
+      ]);
       await this.#checkConfigLimit(topics);
     });
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);

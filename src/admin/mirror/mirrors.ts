@@ -12,7 +12,7 @@ import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
-import { CopyTotal } from '../copy/metadata-limits.ts';
+import { CopyTotal, chargeCompaction } from '../copy/metadata-limits.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,
@@ -144,6 +144,11 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
   chargeMirroredPartitions(
     total,
     topics.reduce((sum, { partitions }) => sum + partitions, 0),
+  );
+  chargeCompaction(
+    total,
+    'mirror',
+    topics.map(({ configs }) => configs['cleanup.policy']),
   );
   total.check();
   const added = topics.filter((topic) => !existing.has(topic.name));

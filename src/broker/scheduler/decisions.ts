@@ -19,7 +19,6 @@ import {
   unpackReceipts,
 } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
-import { ownerKey } from './usage.ts';
 
 /**
  * The number of receipts kept per producer for detecting retries. It equals the number of batches that a partition log
@@ -158,6 +157,7 @@ export function storeCopies(
   const { topicId, partition } = request;
   const batch = new BatchView(request.batch!);
   const decided: SchedulerRecord[] = [];
+  const ownerOf = state.usage.ownersOfCopies(topicId);
   let batchBytes = 0;
   for (const { key, value } of inlineRecords(batch)) {
     const copy = decodeCopy(key, value);
@@ -167,7 +167,7 @@ export function storeCopies(
     if (stored !== undefined) throw new KafkaError('INVALID_RECORD', `message ID ${id} is in use by another partition`);
     if (refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
     const headers = copy.headers.filter((header) => !isScheduleHeader(header));
-    const message = { ...copy, topicId, partition, headers, owner: ownerKey(copy.owner) };
+    const message = { ...copy, topicId, partition, headers, owner: ownerOf(copy.owner) };
     decided.push({
       kind: 'message',
       key: { id },

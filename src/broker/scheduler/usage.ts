@@ -27,6 +27,8 @@ export const COPIES = '(copies)';
 /** The memory of an account, or of one producer's receipts, as a number of messages. */
 export const ENTRY_WEIGHT = 10;
 const MAX_OWNER_LENGTH = 100;
+/** How many accounts copies may have in one scheduler partition before further owners are dropped. */
+export const MAX_COPIED_ACCOUNTS = 4000;
 
 /**
  * The fractions of a limit that may be in use: in total, by one owner (of what the others have left), and by one owner
@@ -54,6 +56,22 @@ export class Usage {
   readonly #accounts = new Map<string, Account>();
   readonly #numbered = new Map<number, Account>();
   #nextNumber = 0;
+  #copiedAccounts = 0;
+
+  /**
+   * Returns a function that chooses the stored owner for each copied message of one request. A source can invent an owner
+   * for every message, so those beyond the limit become `COPIES`. Cancelling their messages requires Delete permission.
+   */
+  ownersOfCopies(topicId: string): (claimed: string) => string {
+    const added = new Set<string>();
+    return (claimed) => {
+      const owner = ownerKey(claimed);
+      if (added.has(owner) || this.#accounts.has(keyOf({ topicId, owner, payer: COPIES }))) return owner;
+      if (this.#copiedAccounts + added.size >= MAX_COPIED_ACCOUNTS) return COPIES;
+      added.add(owner);
+      return owner;
+    };
+  }
 
   /** Returns an account, which must be charged right away. */
   open(topicId: string, client: string, isCopy = false): Account {
@@ -90,7 +108,9 @@ export class Usage {
   /** Copies pay for their accounts, because their source decides how many owners there are. */
   #chargeEntry({ payer }: Account, weight: number): void {
     this.total.messages += weight;
-    if (payer === COPIES) getOrInsert(this.#payers, payer, nothing).messages += weight;
+    if (payer !== COPIES) return;
+    getOrInsert(this.#payers, payer, nothing).messages += weight;
+    this.#copiedAccounts += Math.sign(weight);
   }
 
   /** The usage of a payer, for all topics or for one. */

@@ -1,5 +1,6 @@
 /** One budget covers all that a restore or a mirror makes a broker keep in memory, and one option raises it. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import { verify } from '../../../src/admin/backup/maintenance.ts';
@@ -7,7 +8,12 @@ import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
 import * as topicCopies from '../../../src/admin/copy/topics.ts';
 import { setMirrorFields } from '../../../src/admin/mirror/definition.ts';
 import * as delayedMessages from '../../../src/admin/mirror/delayed-messages.ts';
+import { createMirrorTopic } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
+import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
+import { Usage } from '../../../src/broker/scheduler/usage.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { type Site, Sites, signal } from './sites.ts';
 
@@ -46,7 +52,14 @@ async function addDelayed(world: Sites, { jobs }: Site): Promise<void> {
   await world.finish(Promise.all(Array.from({ length: 200 }, () => jobs.add('later', { delayMs: 3_600_000 }))));
 }
 
+async function compact(world: Sites, { cluster }: Site): Promise<void> {
+  const change = { name: 'cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET };
+  await world.finish(alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name: 'jobs' }, [change]));
+  await world.run(1000);
+}
+
 it.each([
+  ['compacted topics', compact],
   ['schema records', addSchema],
   ['producers', addProducers],
   ['delayed messages', addDelayed],
@@ -125,4 +138,40 @@ it.each([
     state,
     problems: [expect.stringMatching(/delayed messages.* --max-memory/)],
   });
+});
+
+it('a mirror charges compaction at its start, and when the source turns it on', async () => {
+  const { world, old, fresh } = await start();
+  const options = { maxMemoryBytes: MIRROR_BYTES + 30_000 };
+  await world.mirror(old, fresh, options);
+  await world.run(6000);
+  await compact(world, old);
+  await world.run(6000);
+  const refusal = /too many compacted topics.* --max-memory/;
+  expect((await world.finish(describeMirror(fresh.cluster, 'old'))).problems.join()).toMatch(refusal);
+  const [copy] = await world.finish(topicCopies.readTopics(fresh.cluster, (name) => name === 'jobs'));
+  expect(copy!.configs['cleanup.policy']).not.toBe('compact');
+  await expect(world.mirror(old, await world.open(), options)).rejects.toThrow(refusal);
+});
+
+it('copied delayed messages keep a limited number of owners', async () => {
+  const { world, fresh } = await start();
+  const { cluster } = fresh;
+  const topic = { name: 'copy', partitions: 1, configs: new Map(), mirror: 'old', source: 'x' };
+  await world.finish(createMirrorTopic(cluster, topic));
+  const { topicId } = await world.finish(cluster.retrying(() => cluster.topic('copy')));
+  const open = vi.spyOn(Usage.prototype, 'open');
+  let id = 0;
+  for (const first of [0, 3000, 0]) {
+    const records = Array.from({ length: 3000 }, (_, at) => {
+      const owner = `User:${first + at}`;
+      const value = { topicId, partition: 0, dueMs: 2 ** 42, key: null, value: null, headers: [], owner };
+      return { timestamp: 0, ...schedulerRecordSerde.encode({ kind: 'message', key: { id: id++ }, value }) };
+    });
+    const place = { topic: 'copy', partition: 0 };
+    await world.finish(cluster.retrying(() => sendMirrorOperation(cluster, place, 'schedule', buildBatch(records))));
+  }
+  const owners = open.mock.calls.map(([, owner]) => owner);
+  expect([owners.length, new Set(owners).size]).toEqual([9000, 4001]);
+  expect([owners[3999], owners[4000], owners[8999]]).toEqual(['User:3999', '(copies)', 'User:2999']);
 });
