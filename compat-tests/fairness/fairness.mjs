@@ -123,7 +123,7 @@ async function heldMsOf({ pid, log }) {
 }
 
 function isWarning(line) {
-  return /"level":[45]0/.test(line);
+  return /"level":"(warn|error|fatal)"/.test(line);
 }
 
 /** Returns the broker's resident memory in MB, or 0 if the broker has exited. */
