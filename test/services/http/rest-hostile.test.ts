@@ -1,6 +1,8 @@
 import { request as httpRequest } from 'node:http';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
+import { ConsumerInstance } from '../../../src/services/http/rest-proxy/v2/consumer-instance.ts';
+import { Admission, type Admitted } from '../../../src/services/http/server/admission.ts';
 import { eventually } from '../../support/eventually.ts';
 import { sharedHttp } from './support.ts';
 
@@ -102,3 +104,28 @@ async function send(url: string, method: string, path: string, type: string, bod
   const text = await response.text();
   return { status: response.status, body: text === '' ? undefined : JSON.parse(text.split('\r\n')[0]!) };
 }
+
+test("a request that waits for its consumer instance stays charged after its client's disconnect", async () => {
+  const http = await startHttp();
+  await send(http.url, 'POST', '/consumers/waits', V2, '{"name":"i"}');
+  const admit = vi.spyOn(Admission.prototype, 'admit');
+  let finish = (): void => {};
+  const assign = vi.spyOn(ConsumerInstance.prototype, 'assign').mockReturnValue(
+    new Promise((resolve) => {
+      finish = resolve;
+    }),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
+  const url = `${http.url}/consumers/waits/instances/i/assignments`;
+  const request = httpRequest(url, { method: 'POST', headers: { 'content-type': V2 } }).on('error', () => {});
+  request.end('{"partitions":[]}');
+  await vi.waitUntil(() => assign.mock.calls.length > 0);
+  const admission = admit.mock.contexts[0] as Admission;
+  const share: Admitted = admit.mock.results[0]!.value;
+  request.destroy();
+  // This is what the server does once it notices the disconnect.
+  share.release();
+  expect(admission.requests).toBe(1);
+  finish();
+  await vi.waitUntil(() => admission.requests === 0);
+});

@@ -20,7 +20,7 @@ import {
   writtenOffsets,
 } from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
-import { encoded } from '../schema-messages.ts';
+import { encoded, holdingShare } from '../schema-messages.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
@@ -51,8 +51,8 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
         encoded(await messagesOf(body, context), body, client, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
-        const messages = await messagesFor(client);
-        return send(reply, responseOf(await client.produce(body.topic, messages)));
+        const produce = async () => client.produce(body.topic, await messagesFor(client));
+        return send(reply, responseOf(await holdingShare(request, context, produce)));
       }
       return respondOnce(context, request, reply, key, (client, unfinished) =>
         writeOnce(client, body.topic, messagesFor, producers, unfinished),

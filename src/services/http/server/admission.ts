@@ -40,7 +40,7 @@ export interface Admitted {
    * reserve more bytes with `grow`.
    */
   last(): void;
-  /** Keeps the reservation until `work` has settled, even if the request ends earlier. */
+  /** Keeps the reservation until `work` has settled, even if the request ends earlier or has already ended. */
   keepFor(work: Promise<unknown>): void;
   release(): void;
 }
@@ -131,7 +131,14 @@ export class Admission {
       },
       last,
       keepFor: (work) => {
-        holders++;
+        if (holders++ === 0) {
+          // The client disconnected before the work began, for example while the body was being parsed.
+          isReleased = false;
+          isRequest = true;
+          held = bytes;
+          this.#requests.take(client, 1);
+          this.#bytes.take(client, bytes);
+        }
         void work.then(releaseReference, releaseReference);
       },
       release: () => {

@@ -6,7 +6,7 @@ import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { produceEach } from '../produce-each.ts';
 import type { Admitted } from '../server/admission.ts';
 import { mapInSlices } from '../sliced-json.ts';
-import { type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
+import { endWith, type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
 const MAX_WAITING = 1000;
@@ -46,7 +46,7 @@ export function serveProducer({ socket, client, topic, maxBytes, share, schedule
       waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', MEMORY_LIMIT_REACHED) }));
     }
     if (waiting.length >= MAX_WAITING || waitingBytes >= maxBytes) socket.pause();
-    if (!isWriting) void writeAll();
+    if (!isWriting) share.keepFor(writeAll().catch((failure: unknown) => endWith(socket, failure)));
   });
 
   async function writeAll(): Promise<void> {

@@ -10,6 +10,7 @@ import { NoMemory, sentBytes } from '../../message-memory.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
 import { parseRequestJson } from '../../request-json.ts';
+import { holdingShare } from '../../schema-messages.ts';
 import { Schemas } from '../../schemas.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
 import { listAsJson } from '../../sliced-json.ts';
@@ -49,6 +50,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     return { login: context.loginOf(request), groupId: group, instanceId: instance };
   };
   const of = (request: FastifyRequest<{ Params: InstanceParams }>) => instances.find(keyOf(request));
+  /** An instance runs one request at a time, and a disconnect does not end the wait for the earlier ones. */
+  const queued = <T>(request: FastifyRequest, work: Promise<T>) => holdingShare(request, context, () => work);
 
   app.post<{ Params: { group: string }; Body: Body }>('/consumers/:group', async (request) => {
     const { group } = request.params;
@@ -66,7 +69,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     }
   });
   app.delete<{ Params: InstanceParams }>(INSTANCE, async (request, reply) => {
-    await instances.delete(keyOf(request));
+    await queued(request, instances.delete(keyOf(request)));
     reply.status(204);
   });
 
@@ -77,19 +80,19 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     of(request);
     if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
     const topics = await topicsIn(request.body, match);
-    await of(request).subscribe(topics);
+    await queued(request, of(request).subscribe(topics));
     reply.status(204);
   });
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
     topics: await of(request).subscription(),
   }));
   app.delete<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request, reply) => {
-    await of(request).subscribe([]);
+    await queued(request, of(request).subscribe([]));
     reply.status(204);
   });
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/assignments`, async (request, reply) => {
-    await of(request).assign(partitionsIn(request.body).partitions);
+    await queued(request, of(request).assign(partitionsIn(request.body).partitions));
     reply.status(204);
   });
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/assignments`, async (request) => ({
@@ -99,12 +102,12 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
   }));
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions`, async (request, reply) => {
-    await of(request).seek(offsetsIn(request.body));
+    await queued(request, of(request).seek(offsetsIn(request.body)));
     reply.status(204);
   });
   for (const end of ['beginning', 'end'] as const) {
     app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions/${end}`, async (request, reply) => {
-      await of(request).seekTo(end, partitionsIn(request.body).partitions);
+      await queued(request, of(request).seekTo(end, partitionsIn(request.body).partitions));
       reply.status(204);
     });
   }
@@ -114,7 +117,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     // The request gives the offset of the last processed message, so commit that offset plus one, as the REST Proxy's
     // `KafkaConsumerState.commitOffsets` does.
     const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
-    await of(request).commit(given);
+    await queued(request, of(request).commit(given));
     return {};
   });
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/offsets`, async (request) => {
@@ -149,14 +152,17 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         signal: abortSignalOf(reply.raw, context.stopping),
       };
       const slices = context.scheduler.slices().begin();
-      const records = await instance.read(limits, async (message) => {
-        if (slices.isOver) await slices.pause();
-        if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
-        const { text, notJson } = await converted(recordText, { message, format }, context.executor);
-        if (text !== undefined) return text;
-        const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;
-        throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
-      });
+      const records = await queued(
+        request,
+        instance.read(limits, async (message) => {
+          if (slices.isOver) await slices.pause();
+          if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
+          const { text, notJson } = await converted(recordText, { message, format }, context.executor);
+          if (text !== undefined) return text;
+          const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;
+          throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
+        }),
+      );
       return reply
         .type(`${contentTypeOf(format)}; charset=utf-8`)
         .send(await listAsJson(records, (text) => text, context.scheduler));

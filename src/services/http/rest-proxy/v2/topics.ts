@@ -8,6 +8,7 @@ import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
 import { toMessages } from '../../messages.ts';
 import { partition } from '../../open-api/schemas.ts';
+import { holdingShare } from '../../schema-messages.ts';
 import { Schemas } from '../../schemas.ts';
 import { RestError } from '../rest-error.ts';
 import { formatOf, toJsonValue } from './formats.ts';
@@ -72,13 +73,17 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   });
   app.post<{ Params: TopicParams }>('/topics/:name', async (request) => {
     const { name: topic } = request.params;
-    return produce(context, context.clientOf(request), topic, request.body, request.headers['content-type']);
+    return holdingShare(request, context, () =>
+      produce(context, context.clientOf(request), topic, request.body, request.headers['content-type']),
+    );
   });
   app.post<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
     const client = context.clientOf(request);
     const { name: topic } = request.params;
     const { partitionIndex } = await partitionOf(client, request.params);
-    return produce(context, client, topic, request.body, request.headers['content-type'], partitionIndex);
+    return holdingShare(request, context, () =>
+      produce(context, client, topic, request.body, request.headers['content-type'], partitionIndex),
+    );
   });
   app.get('/brokers', async (request) => {
     const { brokers } = await context.clientOf(request).metadata([]);

@@ -17,6 +17,7 @@ import { toMessage } from '../../messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { produceEach } from '../../produce-each.ts';
 import { parseInSlices } from '../../request-json.ts';
+import { holdingShare } from '../../schema-messages.ts';
 import { Schemas } from '../../schemas.ts';
 import type { Admitted } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
@@ -84,7 +85,9 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
     if (new Set(entries.map(idOf)).size < entries.length) {
       throw new RestError(BATCH_ERROR, 'Batch entry IDs are not distinct.');
     }
-    const reports = await produce(target, await mapInSlices(entries, parsed, context.scheduler));
+    const reports = await holdingShare(request, context, async () =>
+      produce(target, await mapInSlices(entries, parsed, context.scheduler)),
+    );
     const withIds = reports.map((report, at) => ({ id: idOf(entries[at], at), ...report }));
     reply.status(207);
     return {
@@ -158,7 +161,9 @@ async function* reportsOf(
         return;
       }
       heldBytes += chunk.length;
-      yield* await produce(target, await mapInSlices(stream.push(chunk), read, scheduler));
+      const reports = mapInSlices(stream.push(chunk), read, scheduler).then((records) => produce(target, records));
+      share.keepFor(reports);
+      yield* await reports;
       const doneBytes = Math.max(0, heldBytes - stream.pendingChars);
       share.shrink(doneBytes);
       heldBytes -= doneBytes;
