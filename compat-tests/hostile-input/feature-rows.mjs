@@ -4,6 +4,7 @@
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -160,8 +161,51 @@ export function featureRows(corpus) {
         return readers.map(({ status }) => status);
       };
     });
+  /** Fills the user's share of unsent responses, and then resets connections whose fetched records wait for room. */
+  const disconnectWhileWaiting = async (target, topic) => {
+    await produce(target, users[1], topic, Array(17).fill([buildBatch([recordOf({ value: Buffer.alloc(1e6) })])]));
+    const partitionData = times(110_000, (index) => ({ index, records: null }));
+    const refused = framed('Produce', 9, {
+      acks: 1,
+      timeoutMs: 1000,
+      topicData: [{ name: 'a'.repeat(1025), partitionData }],
+    });
+    // Version 9 is read into memory, and the unknown partitions make the response large enough to wait. The sizes
+    // alternate, so that the buffers are not reused.
+    const fetches = [16.5e6, 14.5e6, 12.5e6].map((partitionMaxBytes) => {
+      const partitions = times(1200, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes }));
+      return framed('Fetch', 9, { replicaId: -1, maxBytes: 5e7, sessionEpoch: -1, topics: [{ topic, partitions }] });
+    });
+    return async (user) => {
+      const send = (frame, end) => exchange(target.ports.broker, user, [frame], undefined, end);
+      let release;
+      const released = new Promise((resolve) => {
+        release = resolve;
+      });
+      const unread = [];
+      while (unread.length < 12) {
+        await new Promise((responded, reject) => {
+          const sent = send(refused, (socket) =>
+            once(socket, 'readable')
+              .then(responded)
+              .then(() => released),
+          );
+          unread.push(sent.catch(reject));
+        });
+      }
+      for (let round = 0; round < 30; round++)
+        await Promise.all(times(6, () => send(fetches[round % 3], () => sleep(400))));
+      release();
+      await Promise.all(unread);
+      const [frame] = await exchange(target.ports.broker, user, [fetches[0]]);
+      const { responses } = corpus.decodeResponse(messageNamed('FetchResponse'), 9, frame);
+      return [errorName(responses[0].partitions.find(({ partitionIndex }) => partitionIndex === 0).errorCode)];
+    };
+  };
 
   return [
+    // The dropped records are garbage until the next collection. If they were kept, they would take 2 GB.
+    { ...row('disconnect while waiting', 'NONE', disconnectWhileWaiting), growthLimitMib: 800 },
     stalled('pages', 503, (topic) => `GET /consume?topic=${topic}`),
     stalled('server-sent events', 200, (topic) => `GET /topics/${topic}/stream?offset=earliest`),
     stalled('WebSocket consumers', 101, (topic) => `GET /topics/${topic}/consume/ws?offset=earliest`),

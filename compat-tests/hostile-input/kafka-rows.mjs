@@ -104,7 +104,7 @@ function largeSubscriptions(valid) {
 
 async function neverRead(port, user, frames) {
   const until = sleep(unread.ms);
-  await Promise.all(times(unread.connections, () => exchange(port, user, frames, undefined, until)));
+  await Promise.all(times(unread.connections, () => exchange(port, user, frames, undefined, () => until)));
   // A request on another connection waits behind the abandoned ones, which would otherwise affect the next attack.
   await exchange(port, user, frames);
   return [];
@@ -124,7 +124,7 @@ function firstError(value) {
  * connection.
  * @param frames a function among them is called for its frame once all earlier responses have arrived
  * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
- * @param unreadUntil if set, no response is read, and the connection is closed when this promise resolves
+ * @param unreadUntil if set, no response is read, and the connection is reset when this function's promise resolves
  */
 export async function exchange(port, user, frames, stopBefore, unreadUntil) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
@@ -155,7 +155,10 @@ export async function exchange(port, user, frames, stopBefore, unreadUntil) {
         socket.write(frame());
       }
     }
-    if (unreadUntil !== undefined) return await unreadUntil.then(() => []);
+    if (unreadUntil !== undefined)
+      return await unreadUntil(socket)
+        .then(() => socket.resetAndDestroy())
+        .then(() => []);
     for await (const frame of responses) if (received.push(frame) === frames.length) break;
     if (isLate) throw new Error(`no response within ${responseTimeoutMs} ms`);
     return received;

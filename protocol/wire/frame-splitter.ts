@@ -131,6 +131,15 @@ export class FrameSplitter {
     return frame;
   }
 
+  /** Drops everything that has been received. Returns the buffer of the incomplete frame, if there is one. */
+  discard(): Buffer | null {
+    const incomplete = this.#frame;
+    this.#frame = null;
+    this.#frames = [];
+    this.#given = this.#filled = this.#buffered = this.#sizeBytes = this.#sizeSoFar = 0;
+    return incomplete;
+  }
+
   /**
    * Reads a size prefix from `bytes[start, end)`, and also the frame that follows if all of it has arrived. Returns the
    * position after the last byte consumed.

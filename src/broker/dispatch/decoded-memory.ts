@@ -2,7 +2,7 @@
  * Limits the memory of decoded requests, which `RequestMemory` counts only by their size: three bytes can decode to an
  * object, and cause several more while they are handled. The unit is the array element (ADR 0031).
  */
-import { KeyedMutex } from '../../common/async/mutex.ts';
+import { Lines } from '../../common/async/lines.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
 /** What a client can always have in one Fetch and in one other request, whatever it and other clients hold. */
@@ -24,16 +24,17 @@ export class DecodedMemory {
   readonly #byLine = new FairPool(ALL_ELEMENTS);
   /** Counted separately, because small requests never wait for room, and so could keep large ones out forever. */
   readonly #small = new FairPool(ALL_ELEMENTS);
-  readonly #lines = new KeyedMutex();
+  readonly #lines = new Lines();
   /** For the first request of each line, a function that admits it if there is room. */
   readonly #waiting = new Set<() => void>();
 
   /**
    * Waits for room to decode a large request, after the client's earlier ones. Fetches have their own line, because a
    * Produce request may be waiting for a follower that has the same address or principal as its client. Requests
-   * of the assured size do not queue behind larger ones, which other clients can keep waiting.
+   * of the assured size do not queue behind larger ones, which other clients can keep waiting. Rejects as soon as the
+   * signal is aborted.
    */
-  reserve(client: string, isFetch: boolean, elements: number): Promise<Reservation> {
+  reserve(client: string, isFetch: boolean, elements: number, signal: AbortSignal): Promise<Reservation> {
     const line = `${isFetch} ${client}`;
     let held = 0;
     const hold = (amount: number): void => {
@@ -46,17 +47,23 @@ export class DecodedMemory {
       hold(amount);
       for (const admit of this.#waiting) admit();
     };
-    const wait = (resolve: (reservation: Reservation) => void): void => {
+    const wait = (resolve: (reservation: Reservation) => void, reject: (reason: unknown) => void): void => {
+      const leave = (): void => {
+        this.#waiting.delete(admit);
+        reject(signal.reason);
+      };
       const admit = (): void => {
         if (!this.#hasRoom(client, line, elements)) return;
         this.#waiting.delete(admit);
+        signal.removeEventListener('abort', leave);
         hold(elements);
         resolve({ shrink });
       };
       this.#waiting.add(admit);
+      signal.addEventListener('abort', leave);
       admit();
     };
-    return this.#lines.run(`${elements <= ASSURED_ELEMENTS} ${line}`, () => new Promise(wait));
+    return this.#lines.run(`${elements <= ASSURED_ELEMENTS} ${line}`, signal, () => new Promise(wait));
   }
 
   /** Charges a small request. Returns false if its connection must start no other until it has been released. */

@@ -18,7 +18,7 @@ import { isForwardable } from '../handlers/table.ts';
 import { ASSURED_ELEMENTS, DecodedMemory } from './decoded-memory.ts';
 import { SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
-import { ConnectionRequestContext, clientOf, type PrincipalOf } from './request-context.ts';
+import { ConnectionRequestContext, clientOf, discardSignalOf, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { type Around, type Request, RunningRequest, Served } from './running-request.ts';
@@ -214,11 +214,12 @@ export class Dispatcher<Context extends ServingContext> {
   ): Promise<FrameResponse> {
     const client = clientOf(connection, this.#principalOf);
     const isFetch = header.apiKey === fetchRequest.apiKey;
+    const discarded = discardSignalOf(turn);
     for (let allowed = ASSURED_ELEMENTS; ; ) {
       // Otherwise a client that is not reading its responses could pile up huge ones.
       if (allowed > ASSURED_ELEMENTS) await turn.comes();
       // An element takes at least one byte.
-      const reservation = await this.#decoded.reserve(client, isFetch, Math.min(allowed, frame.length));
+      const reservation = await this.#decoded.reserve(client, isFetch, Math.min(allowed, frame.length), discarded);
       try {
         const body = new Reader(frame, start);
         body.elementsLeft = allowed;

@@ -1,6 +1,7 @@
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import type { Connection, ResponseTurn } from '../../common/net/connection.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
+import { CloseConnection } from '../handlers/handler.ts';
 import { type ClientSession, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { RequestStats } from './request-stats.ts';
@@ -48,6 +49,13 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
   };
   peers.set(connection, peer);
   return peer;
+}
+
+/** See `RequestContext.discardSignal`. */
+export function discardSignalOf(turn: ResponseTurn): AbortSignal {
+  const discarded = new AbortController();
+  turn.onDiscarded(() => discarded.abort(new CloseConnection('the response is no longer expected')));
+  return discarded.signal;
 }
 
 export class ConnectionRequestContext implements RequestContext {
@@ -121,5 +129,9 @@ export class ConnectionRequestContext implements RequestContext {
 
   onResponseSent(callback: () => void): void {
     this.#turn.onSent(callback);
+  }
+
+  discardSignal(): AbortSignal {
+    return discardSignalOf(this.#turn);
   }
 }

@@ -2,7 +2,7 @@
  * Limits the memory of responses that have been encoded but not sent, which can be far larger than their requests. Their
  * size is known only afterwards, so a client can exceed its share by one response. `FetchMemory` counts their records.
  */
-import { KeyedMutex } from '../../common/async/mutex.ts';
+import { Lines } from '../../common/async/lines.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
 import { FairMemory } from '../../common/collections/fair-pool.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -33,8 +33,8 @@ export class ResponseMemory {
   readonly #shares = new FairMemory(ALL_BYTES);
   /** Only clients that have unsent responses. */
   readonly #accounts = new Map<string, Account>();
-  readonly #encodings = new KeyedMutex();
-  readonly #admissions = new KeyedMutex();
+  readonly #encodings = new Lines();
+  readonly #admissions = new Lines();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -46,7 +46,7 @@ export class ResponseMemory {
 
   /** Whether a large response of this client would have to wait. */
   isBusy(client: string): boolean {
-    return this.#encodings.isLocked(client) || !this.hasRoom(client);
+    return this.#encodings.isBusy(client) || !this.hasRoom(client);
   }
 
   /** Charges an encoded response. Returns the function that releases it. */
@@ -63,10 +63,16 @@ export class ResponseMemory {
     };
   }
 
-  /** Runs a client's encodings one at a time, each once there is room. `encode` must not wait for anything else. */
-  encode<T>(client: string, encode: () => Promise<T>): Promise<T> {
-    return this.#encodings.run(client, async () => {
-      while (!this.hasRoom(client)) await this.#waitForRelease(this.#accounts.get(client)!);
+  /**
+   * Runs a client's encodings one at a time, each once there is room. `encode` must not wait for anything else. Rejects as
+   * soon as the signal is aborted, unless the encoding has begun.
+   */
+  encode<T>(client: string, signal: AbortSignal, encode: () => Promise<T>): Promise<T> {
+    return this.#encodings.run(client, signal, async () => {
+      while (!this.hasRoom(client)) {
+        await this.#waitForRelease(this.#accounts.get(client)!, signal);
+        signal.throwIfAborted();
+      }
       return encode();
     });
   }
@@ -75,26 +81,29 @@ export class ResponseMemory {
    * Resolves when a request of a busy client may build its response. Requests are admitted in separate event loop turns,
    * so that each waits for the response of the previous one to be encoded.
    */
-  admit(client: string): Promise<void> {
-    return new Promise((resolve) => {
-      void this.#admissions.run(client, async () => {
-        await this.encode(client, async () => {});
+  admit(client: string, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const admit = async (): Promise<void> => {
+        await this.encode(client, signal, async () => {});
         resolve();
         await nextTurn(this.#clock);
-      });
+      };
+      this.#admissions.run(client, signal, admit).catch(reject);
     });
   }
 
-  #waitForRelease(account: Account): Promise<void> {
+  #waitForRelease(account: Account, signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonic();
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel();
+        signal.removeEventListener('abort', wake);
         account.wake = undefined;
         resolve();
       };
       const timer = this.#clock.after(CHECK_MS, wake);
       account.wake = wake;
+      signal.addEventListener('abort', wake);
       for (const { connection, sinceMs } of account.unsent) {
         if (nowMs - sinceMs < OVERDUE_MS) break;
         connection.close(`a response is unread after ${OVERDUE_MS} ms, while the client's other responses wait`);

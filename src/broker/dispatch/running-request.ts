@@ -182,7 +182,10 @@ export class RunningRequest<Context extends ServingContext> {
     if (client === undefined || !memory.isBusy(client)) return this.#serve();
     this.#context.holdNextRequest();
     this.#context.quota?.suspend();
-    return memory.admit(client).then(() => this.#serve());
+    return memory.admit(client, this.#context.discardSignal()).then(
+      () => this.#serve(),
+      (failure) => this.failed(failure),
+    );
   }
 
   #serve(): ReturnType<FrameHandler> {
@@ -281,7 +284,7 @@ export class RunningRequest<Context extends ServingContext> {
       this.#charge(client, await this.#served.encodeInSlices(value, apiVersion, correlationId, this.#slices()));
     if (client === undefined) return encode();
     this.#context.holdNextRequest();
-    return this.#served.memory.encode(client, encode);
+    return this.#served.memory.encode(client, this.#context.discardSignal(), encode);
   }
 
   #charge(client: string | undefined, writer: Writer): FrameResponse {

@@ -105,7 +105,13 @@ export const produce = handler({
     if (!authorizeExtension(running)) checkTransaction(request, context, broker);
     const backlog = broker.produceBacklog;
     const mayWait = backlog.isCongested && !running.isFromBroker;
-    if (!mayWait || !backlog.defer(poolClientOf(context), () => running.start())) return running.start();
+    if (!mayWait || !backlog.holdsBack(poolClientOf(context))) return running.start();
+    backlog.defer(
+      poolClientOf(context),
+      context.discardSignal(),
+      () => running.start(),
+      (reason) => running.reject(reason),
+    );
     context.holdNextRequest();
     return running;
   },

@@ -59,6 +59,11 @@ export interface RequestContext {
   readonly acceptsFileRegions: boolean;
   /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
+  /**
+   * Returns a signal that is aborted with `CloseConnection` if the response can no longer be delivered. A request that
+   * waits for room must then leave its queue, because the connection limits no longer count it.
+   */
+  discardSignal(): AbortSignal;
   /** Set by a fetch handler to indicate that its response contains records; see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
 }
@@ -82,6 +87,7 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     responseTurn: () => outer.responseTurn(),
     holdNextRequest: () => outer.holdNextRequest(),
     onResponseSent: (callback) => outer.onResponseSent(callback),
+    discardSignal: () => outer.discardSignal(),
     waitEnded: () => outer.waitEnded(),
     ...changes,
   };

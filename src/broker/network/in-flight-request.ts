@@ -95,6 +95,10 @@ export class InFlightRequest implements ResponseTurn {
     }
   }
 
+  onDiscarded(callback: () => void): void {
+    this.onSent(callback);
+  }
+
   /** Whether a callback is waiting for the response to be sent. */
   get isWatched(): boolean {
     return this.#sent !== null;

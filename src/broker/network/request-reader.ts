@@ -5,6 +5,7 @@ import { isForNodes, type ListenerConfig } from '../../common/net/connection.ts'
 import { ALWAYS_BYTES, UNAUTHENTICATED_ALWAYS_BYTES, UNAUTHENTICATED_REQUEST_BYTES } from '../../common/net/limits.ts';
 import { DETECTION_BYTES, type OtherProtocol, otherProtocol } from '../../common/net/other-protocols.ts';
 import type { Timer } from '../../common/platform/clock.ts';
+import { freeMemory } from '../../common/platform/free-memory.ts';
 import { javaAddress, networkOf } from '../../common/platform/network/ip-address.ts';
 import type { Receiver, Socket } from '../../common/platform/network/network.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
@@ -193,6 +194,17 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#authenticationTimer?.cancel();
     this.#arrivalTimer?.cancel();
     this.release(this.#splitter.bufferedBytes, this.takeOverdraft());
+  }
+
+  /**
+   * Frees the input that `stop` released, because a request that is still running keeps the connection alive. Call it once
+   * the socket has closed, and so can no longer read into the incomplete frame.
+   */
+  socketClosed(): void {
+    const incomplete = this.#splitter.discard();
+    this.#writableBuffer = null;
+    // The socket still refers to the buffer for its next read.
+    if (incomplete !== null) freeMemory(incomplete);
   }
 
   #become(state: ReadingState): void {

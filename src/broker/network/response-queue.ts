@@ -143,11 +143,15 @@ export class ResponseQueue {
     return watched;
   }
 
-  /** Discards all pending responses and notifies their listeners. */
+  /**
+   * Discards all pending responses and notifies their listeners. No reference to them may remain, because a request that
+   * is still running keeps this queue alive.
+   */
   abandon(): void {
     for (const request of this.#watched) request.gone();
     this.#watched = [];
-    for (let index = 0; index < this.#requests.length; index++) this.#requests.at(index)?.gone();
+    this.#ready = [];
+    while (this.#requests.length > 0) this.#requests.shift()!.gone();
   }
 }
 

@@ -74,6 +74,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     socket.on('close', () => {
       this.#sender.socketClosed();
       this.#closed();
+      this.#reader.socketClosed();
     });
   }
 

@@ -86,6 +86,10 @@ export class LocalTurn implements ResponseTurn {
     else this.#onSent.push(callback);
   }
 
+  onDiscarded(callback: () => void): void {
+    this.onSent(this.#connection.onClose(callback));
+  }
+
   /** Called when the response has been consumed or is no longer needed. */
   gone(): void {
     this.#isGone = true;

@@ -87,6 +87,11 @@ export interface ResponseTurn {
   /** Registers a callback that runs once, when the response has been handed to the operating system or discarded. */
   onSent(callback: () => void): void;
   /**
+   * Registers a callback that runs once if the response can no longer be delivered, which is not yet so on a half-closed
+   * connection. It may also run after the response has been sent.
+   */
+  onDiscarded(callback: () => void): void;
+  /**
    * Delays the connection's next request until this one completes. A request that is processed in slices calls this so
    * that later requests cannot overtake it. It is never needed for in-process clients.
    */

@@ -4,7 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type ConsumedMessage, keptBytes } from '../../client/messages.ts';
-import { KeyedMutex } from '../../common/async/mutex.ts';
+import { Lines } from '../../common/async/lines.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
@@ -88,7 +88,7 @@ export class MessagePools {
   readonly #acknowledgements: FairPool;
   /** The fetch responses that wait for their turn to be unpacked. */
   readonly #packed: FairPool;
-  readonly #turns = new KeyedMutex();
+  readonly #turns = new Lines();
   readonly #unpacking = new Semaphore(() => MAX_CONCURRENT_UNPACKING);
 
   constructor(maxInFlightBytes: number, clock: Clock) {
@@ -120,7 +120,7 @@ export class MessagePools {
         return nextTurn(this.#clock).then(work);
       };
       try {
-        const result = this.#turns.run(client, () => this.#unpacking.run(late.signal, yieldAndWork));
+        const result = this.#turns.run(client, late.signal, () => this.#unpacking.run(late.signal, yieldAndWork));
         return await unlessAborted(result, late.signal);
       } finally {
         memory.close();

@@ -6,7 +6,7 @@ import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
 import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
 import type { ServingContext } from '../../../src/broker/handlers/context.ts';
 import type { Handler } from '../../../src/broker/handlers/handler.ts';
-import type { Connection, ResponseTurn } from '../../../src/common/net/connection.ts';
+import { type LocalClientIdentity, LocalConnection, LocalTurn } from '../../../src/client/local/local-connection.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { ANONYMOUS } from '../../../src/common/security/principal.ts';
@@ -28,14 +28,19 @@ function parking() {
   const stats = new RequestStats({ monotonic: () => 0 } as Clock);
   const dispatcher = new Dispatcher<ServingContext>(handlers as never, broker, stats, () => ANONYMOUS);
   let holds = 0;
-  const turn = { comes: () => true, holdNext: () => void holds++ } as ResponseTurn;
-  const send = (clientHost: string, api: 'produce' | 'fetch', elements: number) => {
+  const send = (
+    clientHost: string,
+    api: 'produce' | 'fetch',
+    elements: number,
+    connection = new LocalConnection({ clientHost } as LocalClientIdentity),
+  ) => {
+    const turn = Object.assign(new LocalTurn(connection), { holdNext: () => void holds++ });
     const header = { apiVersion: 12, correlationId: 1, clientId: `${clientHost} ${api}` };
     const frame =
       api === 'fetch'
         ? encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) })
         : encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) });
-    return dispatcher.dispatch(frame, { clientHost } as Connection, turn);
+    return dispatcher.dispatch(frame, connection, turn);
   };
   const names = async () => {
     await new Promise(setImmediate);
@@ -83,4 +88,21 @@ test('a client with many elements in parked small requests loses pipelining unti
   await Promise.all(responses);
   void send('10.0.0.1', 'fetch', 2000);
   expect(holds()).toBe(1);
+});
+
+test('a request that waits to be decoded is dropped as soon as its connection closes', async () => {
+  const { send, names, parked } = parking();
+  for (let i = 0; i < 10; i++) void send('10.0.0.1', 'produce', 49_000);
+  const connection = new LocalConnection({ clientHost: '10.0.0.1' } as LocalClientIdentity);
+  const dropped: string[] = [];
+  for (let i = 0; i < 2; i++) {
+    Promise.resolve(send('10.0.0.1', 'produce', 49_000, connection)).catch(({ name }) => dropped.push(name));
+  }
+  void send('10.0.0.1', 'produce', 49_000);
+  await names();
+  connection.close('reset');
+  expect(await names()).toHaveLength(10);
+  expect(dropped).toEqual(['CloseConnection', 'CloseConnection']);
+  for (const { finish } of parked.splice(0)) finish();
+  expect(await names()).toHaveLength(1);
 });

@@ -48,17 +48,26 @@ function unreading() {
   );
   const send = async (clientHost: string, clientId: keyof typeof APIS, body = {}) => {
     const sent: (() => void)[] = [];
-    const state = { isEncoded: false, isClosed: false, read: () => sent.splice(0).map((each) => each()) };
+    const state = {
+      isEncoded: false,
+      isClosed: false,
+      isDropped: false,
+      read: () => sent.splice(0).map((each) => each()),
+    };
     const close = (): void => {
       state.isClosed = true;
       state.read();
     };
-    const turn = { holdNext() {}, onSent: (callback: () => void) => void sent.push(callback) } as ResponseTurn;
+    const onSent = (callback: () => void): void => void sent.push(callback);
+    const turn = { holdNext() {}, onSent, onDiscarded: onSent } as ResponseTurn;
     const frame = encodeRequest(APIS[clientId].api[0], { apiVersion: 5, correlationId: 1, clientId }, body);
     const response = dispatcher.dispatch(frame, { clientHost, close } as unknown as Connection, turn);
-    void Promise.resolve(response).then(() => Object.assign(state, { isEncoded: true }));
+    void Promise.resolve(response).then(
+      () => Object.assign(state, { isEncoded: true }),
+      () => Object.assign(state, { isDropped: true }),
+    );
     await settled();
-    return state;
+    return Object.assign(state, { close });
   };
   const pass = (ms: number) => {
     nowMs += ms;
@@ -108,3 +117,24 @@ test('a connection is closed only if its response is 30 seconds old and another 
   await pass(60_000);
   expect(recent.isClosed).toBe(false);
 });
+
+test.each(['sync', 'describe'] as const)(
+  'a waiting %s request is dropped as soon as its connection closes',
+  async (api) => {
+    const { send } = unreading();
+    const first = await send('10.0.0.1', api);
+    await send('10.0.0.1', api);
+    const next = () => send('10.0.0.1', api);
+    const [head, live, last] = [await next(), await next(), await next()];
+    last.close();
+    await settled();
+    expect(last.isDropped).toBe(true);
+    head.close();
+    await settled();
+    expect([head.isDropped, live.isDropped, live.isEncoded]).toEqual([true, false, false]);
+    first.read();
+    await settled();
+    await settled();
+    expect([head.isEncoded, live.isEncoded, last.isEncoded]).toEqual([false, true, false]);
+  },
+);

@@ -2,6 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { type Executor, InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
@@ -154,6 +156,28 @@ describe('a worker thread executor', () => {
     open();
     await Promise.all([held, ...waiting]);
     expect(order).toEqual([2, 4, 6]);
+  });
+
+  it('does not keep the input of a large job that is aborted while it waits', async () => {
+    const executor = workers({ threads: 1 });
+    const first = latch();
+    const held = executor.run(hold, first.words, { isLarge: true });
+    const abandon = async () => {
+      const { words } = latch();
+      const controller = new AbortController();
+      const result = executor.run(hold, words, { isLarge: true, signal: controller.signal });
+      controller.abort('gone');
+      await result.catch(() => {});
+      return new WeakRef(words);
+    };
+    const input = await abandon();
+    await first.holding(1);
+    await new Promise(setImmediate);
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    expect(input.deref()).toBeUndefined();
+    first.open();
+    await held;
   });
 
   it('runs large jobs one at a time, in parallel with short jobs, in a thread of their own', async () => {

@@ -3,7 +3,6 @@
  * small it is, which the limits on request bytes do not cover (ADR 0151).
  */
 import type { Scheduler } from '../../../common/async/scheduler.ts';
-import { Ring } from '../../../common/collections/ring.ts';
 import { StableMap } from '../../../common/collections/stable-map.ts';
 
 /** Per client, so that no client ever waits for another. The last request to start can exceed it. */
@@ -13,7 +12,7 @@ export class ProduceBacklog {
   readonly #scheduler: Scheduler;
   readonly #waitingBatches = new StableMap<string, number>();
   /** The requests that have yet to start, in arrival order. A client has an entry from when it reaches its limit. */
-  readonly #deferred = new Map<string, Ring<() => void>>();
+  readonly #deferred = new Map<string, Set<() => void>>();
   readonly #draining = new Set<string>();
 
   constructor(scheduler: Scheduler) {
@@ -25,16 +24,27 @@ export class ProduceBacklog {
     return this.#deferred.size > 0;
   }
 
-  /** Returns true if the client's request has to wait. In that case, `start` is called later, and must not throw. */
-  defer(client: string, start: () => void): boolean {
-    const deferred = this.#deferred.get(client);
-    deferred?.push(start);
-    return deferred !== undefined;
+  /** Whether the client's next request has to wait. */
+  holdsBack(client: string): boolean {
+    return this.#deferred.has(client);
+  }
+
+  /**
+   * Queues a request of a client that is held back. Later calls either `start`, which must not throw, or `drop` as soon
+   * as the signal is aborted.
+   */
+  defer(client: string, signal: AbortSignal, start: () => void, drop: (reason: unknown) => void): void {
+    signal.throwIfAborted();
+    const deferred = this.#deferred.get(client)!;
+    deferred.add(start);
+    signal.addEventListener('abort', () => {
+      if (deferred.delete(start)) drop(signal.reason);
+    });
   }
 
   add(client: string): void {
     this.#waitingBatches.set(client, (this.#waitingBatches.get(client) ?? 0) + 1);
-    if (this.#isFull(client) && !this.#deferred.has(client)) this.#deferred.set(client, new Ring());
+    if (this.#isFull(client) && !this.#deferred.has(client)) this.#deferred.set(client, new Set());
   }
 
   remove(client: string): void {
@@ -54,8 +64,10 @@ export class ProduceBacklog {
     const slices = this.#scheduler.slices();
     // The caller is in the middle of an append.
     await slices.pause();
-    while (deferred.length > 0 && !this.#isFull(client)) {
-      deferred.shift()!();
+    for (const start of deferred) {
+      if (this.#isFull(client)) break;
+      deferred.delete(start);
+      start();
       if (slices.isOver) await slices.pause();
     }
     if (!this.#isFull(client)) this.#deferred.delete(client);

@@ -4,7 +4,8 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { KeyedMutex, Mutex } from '../../async/mutex.ts';
+import { Lines } from '../../async/lines.ts';
+import { Mutex } from '../../async/mutex.ts';
 import { returnLargeBuffers } from '../allocator.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed, type Executor, type Job, type RunOptions } from './executor.ts';
@@ -53,7 +54,7 @@ export class WorkerExecutor implements Executor {
   readonly #running: string[] = [];
   readonly #largeJobs = new Mutex();
   /** Ensures that each client has at most one job at a time in the shared queue of large jobs. */
-  readonly #largeJobsByClient = new KeyedMutex();
+  readonly #largeJobsByClient = new Lines();
   /** One listener per signal serves all its jobs, because `addEventListener` takes time linear in their number. */
   readonly #watchers = new WeakMap<AbortSignal, Set<() => void>>();
   #hasRunLargeJob = false;
@@ -72,11 +73,13 @@ export class WorkerExecutor implements Executor {
     const { client = '', signal, isLong = false, isLarge = false } = options;
     signal?.throwIfAborted();
     if (this.#isClosed) throw closed(job.name);
-    if (isLarge)
-      return this.#abandonable(
-        this.#largeJobsByClient.run(client, () => this.#runLarge(job, input, signal)),
-        signal,
-      );
+    if (isLarge) {
+      // The job gets a signal of its own for the line to listen to (see `#watchers`).
+      const own = new AbortController();
+      const stopWatching = this.#onAbort(signal, () => own.abort(signal?.reason));
+      const result = this.#largeJobsByClient.run(client, own.signal, () => this.#runLarge(job, input, signal));
+      return this.#abandonable(result, signal).finally(stopWatching);
+    }
     const thread = isLong ? this.#take('long') : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
     const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread, client)));

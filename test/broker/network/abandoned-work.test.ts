@@ -1,0 +1,124 @@
+/** Tests that work whose caller has gone does not keep memory that is no longer charged to anyone. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { FrameSplitter } from '../../../protocol/wire/frame-splitter.ts';
+import { ProduceBacklog } from '../../../src/broker/handlers/shared/produce-backlog.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MessagePools } from '../../../src/services/http/message-memory.ts';
+import { Admission } from '../../../src/services/http/server/admission.ts';
+import { framed, startServer } from './support.ts';
+
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+
+async function isCollected(reference: WeakRef<object>): Promise<boolean> {
+  // A WeakRef keeps its target alive until the end of the current turn.
+  await new Promise(setImmediate);
+  collectGarbage();
+  return reference.deref() === undefined;
+}
+
+/** Connects, and sends a request that runs until the test ends. Later requests get a response of 1 MB. */
+async function behindRunningRequest() {
+  const responses: WeakRef<object>[] = [];
+  let finish = (): void => {};
+  let isClosed = false;
+  const { port } = await startServer((frame, connection) => {
+    if (frame.toString() === 'running') {
+      connection.onClose(() => {
+        isClosed = true;
+      });
+      return new Promise((resolve) => {
+        finish = () => resolve(null);
+      });
+    }
+    const response = Buffer.alloc(1_000_000);
+    responses.push(new WeakRef(response));
+    return [response];
+  });
+  onTestFinished(() => finish());
+  const socket = connect(port, '127.0.0.1');
+  await once(socket, 'connect');
+  socket.write(framed('running'));
+  const reset = async (): Promise<void> => {
+    socket.resetAndDestroy();
+    await vi.waitUntil(() => isClosed);
+  };
+  return { socket, responses, reset };
+}
+
+test('a running request does not keep the later responses of its closed connection', async () => {
+  const { socket, responses, reset } = await behindRunningRequest();
+  socket.write(framed('later'));
+  await vi.waitUntil(() => responses.length > 0);
+  await reset();
+  expect(await isCollected(responses[0]!)).toBe(true);
+});
+
+test('a running request does not keep the incomplete request of its closed connection', async () => {
+  const buffers = vi.spyOn(FrameSplitter.prototype, 'writableBuffer');
+  onTestFinished(() => buffers.mockRestore());
+  const { socket, reset } = await behindRunningRequest();
+  socket.write(framed(Buffer.alloc(900_000)).subarray(0, 800_000));
+  await vi.waitUntil(() => (buffers.mock.contexts.at(-1) as FrameSplitter | undefined)?.bufferedBytes === 800_000);
+  const nextRead: Buffer = buffers.mock.results.at(-1)!.value;
+  await reset();
+  expect(nextRead.buffer.byteLength).toBe(0);
+});
+
+test('a deferred Produce request leaves the backlog when it is discarded, and the others start in order', async () => {
+  const backlog = new ProduceBacklog(new Scheduler(new SystemClock()));
+  while (!backlog.isCongested) backlog.add('a');
+  const events: string[] = [];
+  const requests = [0, 1, 2].map((i) => {
+    const discarded = new AbortController();
+    backlog.defer(
+      'a',
+      discarded.signal,
+      () => events.push(`start ${i}`),
+      () => events.push(`drop ${i}`),
+    );
+    return discarded;
+  });
+  requests[1]!.abort();
+  expect(events).toEqual(['drop 1']);
+  backlog.remove('a');
+  await vi.waitUntil(() => !backlog.isCongested);
+  requests[0]!.abort();
+  expect(events).toEqual(['drop 1', 'start 0', 'start 2']);
+});
+
+test('a fetch response that gives up its turn to be unpacked is not kept', async () => {
+  const turn = new MessagePools(0, new SystemClock()).turnOf('a');
+  let finish = (): void => {};
+  const running = turn(
+    1,
+    () =>
+      new Promise<void>((resolve) => {
+        finish = resolve;
+      }),
+  );
+  const giveUp = async () => {
+    const work = async (): Promise<void> => {};
+    await turn(1, work, 1).catch(() => {});
+    return new WeakRef(work);
+  };
+  expect(await isCollected(await giveUp())).toBe(true);
+  finish();
+  await running;
+});
+
+test('HTTP work that begins after its client has disconnected is charged until it ends', async () => {
+  const admission = new Admission({ requests: 10, bytes: 10_000 });
+  const share = admission.admit('a', 1000);
+  share.release();
+  const work = Promise.resolve();
+  share.keepFor(work);
+  expect([admission.requests, admission.bytes]).toEqual([1, 1000]);
+  await work;
+  expect([admission.requests, admission.bytes]).toEqual([0, 0]);
+});
