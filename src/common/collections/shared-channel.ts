@@ -122,11 +122,7 @@ export class ChannelReader<Value> {
       const kind = message[0];
       const content = message.subarray(1);
       if (kind === BYTES) return { bytes: content };
-      if (kind === VALUE && parts.length === 0) {
-        const value: Value = deserialize(content);
-        this.#ring.release();
-        return { value };
-      }
+      // Even a whole value is copied, because `deserialize` returns typed arrays as views of its input.
       parts.push(Buffer.from(content));
       this.#ring.release();
       if (kind === VALUE) return { value: deserialize(Buffer.concat(parts)) };

@@ -48,6 +48,19 @@ describe('a shared channel', () => {
     );
   });
 
+  it('returns values that later messages do not overwrite, at any alignment', async () => {
+    for (let padding = 0; padding < 8; padding++) {
+      const memory = newRing(256);
+      const writer = new ChannelWriter<unknown>(memory);
+      const reader = new ChannelReader<unknown>(memory);
+      const value = ['x'.repeat(padding), Float64Array.of(1, 2), Uint8Array.of(3)];
+      await settled(writer.value(value));
+      const received = await settled(reader.take());
+      new Uint8Array(memory).fill(65);
+      expect(received).toEqual({ value });
+    }
+  });
+
   it('notifies the writer when the reader closes', async () => {
     const memory = newRing(64);
     const writer = new ChannelWriter<string>(memory);
