@@ -11,7 +11,6 @@ import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { Segment } from '../segments/segment.ts';
-import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
 import {
   type CompactionCommand,
@@ -63,7 +62,6 @@ export interface CleanResult {
  */
 export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: CleanerOptions): Promise<CleanResult> {
   const check = await log.begin();
-  const { firstDirtyOffset: startOffset, firstUncleanableOffset } = dirty;
   const { executor, mapBytes, mapLoadFactor, ioBytes, clock } = options;
   const ringBytes = Math.max(ioBytes, MIN_RING_BYTES);
   const input: CompactionInput = {
@@ -72,8 +70,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
     permits: newRing(0),
     mapBytes,
     mapLoadFactor,
-    startOffset,
-    aborted: await log.aborted(startOffset, firstUncleanableOffset),
+    startOffset: dirty.firstDirtyOffset,
     nowMs: clock.now(),
     maxRecordBytes: log.config.maxDecompressedMessageBytes,
     maxBatchBytes: log.config.maxDecompressedBatchBytes,
@@ -109,8 +106,6 @@ class Cleaning {
   readonly #chunkBytes: number;
   #readBytes = 0;
   #writtenBytes = 0;
-  /** The job has the aborted transactions that start below `to` and end at or below `lastOffset`. */
-  #sentAborted = { to: -1, lastOffset: -1 };
 
   constructor(
     log: CompactableLog,
@@ -132,6 +127,7 @@ class Cleaning {
 
   async run(): Promise<CleanResult> {
     const legacyHorizonMs = await this.#legacyHorizon();
+    await this.#sendAborted();
     const endOffset = (await this.#index()) + 1;
     const sized: (SegmentSizes & { readonly segment: Segment })[] = [];
     for (const segment of this.#log.segments(0, endOffset)) {
@@ -218,18 +214,19 @@ class Cleaning {
   }
 
   /**
-   * The aborted transactions that overlap a segment, except those that were sent for earlier segments, which the job
-   * remembers until their markers. Every producer may have a transaction that spans all the segments.
+   * Sends the aborted transactions once for both passes. A transaction that is aborted later starts at or above the
+   * first uncleanable offset and has its marker beyond the compacted segments, so its records are simply kept.
    */
-  async #unsentAborted(segment: Segment): Promise<AbortedTransaction[]> {
-    const sent = this.#sentAborted;
-    const seen = { to: this.#log.endOf(segment), lastOffset: -1 };
-    const unsent = await this.#log.aborted(segment.baseOffset, seen.to, ({ firstOffset, lastOffset }) => {
-      seen.lastOffset = lastOffset;
-      return firstOffset >= sent.to || lastOffset > sent.lastOffset;
-    });
-    this.#sentAborted = seen;
-    return unsent;
+  async #sendAborted(): Promise<void> {
+    const last = this.#log.segments(0, this.#dirty.firstUncleanableOffset).at(-1);
+    if (last === undefined) return;
+    let isFirst = true;
+    for await (const slice of this.#log.aborted(this.#log.endOf(last))) {
+      if (!isFirst) await nextTurn(this.#options.clock);
+      isFirst = false;
+      this.#check();
+      if (slice.length > 0) await this.#command({ type: 'aborted', slice });
+    }
   }
 
   /** Compacts a group of segments into a single replacement segment. */
@@ -240,7 +237,6 @@ class Cleaning {
       let modifiedMs = 0;
       const send = async (): Promise<void> => {
         for (const segment of segments) {
-          const aborted = await this.#unsentAborted(segment);
           modifiedMs = await segment.lastModifiedMs();
           this.#check();
           const highWatermark = await this.#log.flushedHighWatermark();
@@ -251,7 +247,7 @@ class Cleaning {
             deleteRetentionMs: this.#log.config.deleteRetentionMs,
             keepsLegacyTombstones: isUnderReplicated || modifiedMs > legacyHorizonMs,
           };
-          await this.#command({ type: 'segment', aborted, ...options });
+          await this.#command({ type: 'segment', ...options });
           await this.#send(segment, 0);
         }
         await this.#command({ type: 'end-of-group' });

@@ -2,7 +2,7 @@
 import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
 import { Segment } from '../segments/segment.ts';
-import { type AbortedFilter, type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
+import { abortedSlices } from '../segments/transaction-index.ts';
 
 const PRODUCERS_PER_SLICE = 2048;
 
@@ -97,9 +97,9 @@ export class CompactableLog {
     if (slice.length > 0) yield Float64Array.from(slice);
   }
 
-  /** The aborted transactions that overlap `[from, to)`. See `abortedBetween`. */
-  aborted(from: number, to: number, isWanted?: AbortedFilter): Promise<AbortedTransaction[]> {
-    return abortedBetween(this.#state.segments.values(this.#state.segments.floor(from)?.[0]), from, to, isWanted);
+  /** The aborted transactions that start below `to`. See `abortedSlices`. */
+  aborted(to: number): AsyncGenerator<Float64Array> {
+    return abortedSlices(this.#state.segments.values(), to);
   }
 
   /**

@@ -34,8 +34,6 @@ export interface CompactionInput {
   readonly mapLoadFactor: number;
   /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
-  /** The aborted transactions in the dirty section. */
-  readonly aborted: readonly AbortedTransaction[];
   readonly nowMs: number;
   /** `max.decompressed.message.bytes` */
   readonly maxRecordBytes: number;
@@ -45,6 +43,8 @@ export interface CompactionInput {
 
 /** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
 export type CompactionCommand =
+  /** A slice of `CompactableLog.aborted`. All slices precede the first pass. */
+  | { readonly type: 'aborted'; readonly slice: Float64Array }
   /** Precedes a segment's bytes in both passes. Its batches must lie in `[baseOffset, endOffset)`. */
   | { readonly type: 'offsets'; readonly baseOffset: number; readonly endOffset: number }
   /**
@@ -55,7 +55,7 @@ export type CompactionCommand =
   | { readonly type: 'end-of-index' }
   /** A slice of `CompactableLog.lastRecords`. All slices precede the first `segment`. */
   | { readonly type: 'producers'; readonly slice: Float64Array }
-  | ({ readonly type: 'segment'; readonly aborted: readonly AbortedTransaction[] } & SegmentOptions)
+  | ({ readonly type: 'segment' } & SegmentOptions)
   | { readonly type: 'end-of-group' };
 
 export type SegmentOptions = Pick<
@@ -109,15 +109,13 @@ class CompactionSteps {
   #isFull = false;
 
   constructor(input: CompactionInput) {
-    const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, aborted, nowMs, maxRecordBytes, maxBatchBytes } =
-      input;
+    const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, nowMs, maxRecordBytes, maxBatchBytes } = input;
     this.#input = new ChannelReader(inbound);
     this.#output = new ChannelWriter(outbound);
     this.#permits = new ChannelReader(input.permits);
     this.#map = new OffsetMap(mapBytes);
     this.#nowMs = nowMs;
     const transactions = new TransactionTracker();
-    transactions.expect(aborted);
     const maxKeys = Math.floor(this.#map.slots * mapLoadFactor);
     const limits = { maxRecordBytes, maxBatchBytes, asLargeJob: this.#asLargeJob.bind(this) };
     this.#indexing = { map: this.#map, transactions, startOffset, maxKeys, limits };
@@ -150,6 +148,10 @@ class CompactionSteps {
     }
     this.#cut.clear();
     switch (command.type) {
+      case 'aborted':
+        this.#indexing.transactions.expect(command.slice, this.#indexing.startOffset);
+        this.#transactions.expect(command.slice, 0);
+        return;
       case 'offsets':
         this.#cut.expect(command.baseOffset, command.endOffset);
         return;
@@ -169,8 +171,7 @@ class CompactionSteps {
         return;
       }
       case 'segment': {
-        const { aborted, highWatermark, deleteRetentionMs, isUnderReplicated, keepsLegacyTombstones } = command;
-        this.#transactions.expect(aborted);
+        const { highWatermark, deleteRetentionMs, isUnderReplicated, keepsLegacyTombstones } = command;
         this.#filtering = {
           map: this.#map,
           transactions: this.#transactions,

@@ -4,15 +4,10 @@
  */
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
-import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, IntegerSet, integerKey } from '../../../common/collections/safe-keys.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
-
-interface Aborted {
-  readonly transaction: AbortedTransaction;
-  hasData: boolean;
-}
+import { AbortedQueue } from './aborted-queue.ts';
 
 export class TransactionTracker {
   /**
@@ -25,13 +20,17 @@ export class TransactionTracker {
    * marker.
    */
   readonly #committed = new IntegerSet();
-  readonly #aborted = new Map<IntegerKey, Aborted>();
-  /** Aborted transactions whose batches have not been read yet, by first offset. */
-  readonly #pending = new OrderedMap<number, AbortedTransaction>(ascending);
+  /** Aborted transactions whose batches have not been read yet. */
+  readonly #pending = new AbortedQueue();
+  /**
+   * The aborted transaction that each producer is in: twice its number in `#pending`, plus 1 once any of its data has
+   * been read.
+   */
+  readonly #aborted = new Map<IntegerKey, number>();
 
-  /** Adds aborted transactions from the transaction indexes, before their batches are read. Duplicates are allowed. */
-  expect(transactions: Iterable<AbortedTransaction>): void {
-    for (const transaction of transactions) this.#pending.set(transaction.firstOffset, transaction);
+  /** Adds aborted transactions, before their batches are read. See `AbortedQueue.add`. */
+  expect(slice: Float64Array, from: number): void {
+    this.#pending.add(slice, from);
   }
 
   /**
@@ -42,12 +41,13 @@ export class TransactionTracker {
     this.#begin(batch.lastOffset);
     if (batch.isControl) return this.#passControl(batch);
     if (!batch.isTransactional) return false;
-    const aborted = this.#aborted.get(integerKey(batch.producerId));
+    const key = integerKey(batch.producerId);
+    const aborted = this.#aborted.get(key);
     if (aborted === undefined) {
       this.#committed.add(batch.producerId);
       return false;
     }
-    aborted.hasData = true;
+    if (aborted % 2 === 0) this.#aborted.set(key, aborted + 1);
     return true;
   }
 
@@ -60,18 +60,19 @@ export class TransactionTracker {
     if (type !== 'abort') return false;
     const aborted = this.#aborted.get(integerKey(batch.producerId));
     this.#aborted.delete(integerKey(batch.producerId));
-    if (aborted?.hasData !== true) return true;
-    this.onAborted(aborted.transaction);
+    if (aborted === undefined || aborted % 2 === 0) return true;
+    this.onAborted(this.#pending.at((aborted - 1) / 2));
     return false;
   }
 
   #begin(offset: number): void {
-    for (let next = this.#pending.first(); next !== undefined && next[0] <= offset; next = this.#pending.first()) {
-      const [firstOffset, transaction] = next;
-      this.#pending.delete(firstOffset);
-      if (!this.#aborted.has(integerKey(transaction.producerId))) {
-        this.#aborted.set(integerKey(transaction.producerId), { transaction, hasData: false });
-      }
+    const pending = this.#pending;
+    for (let id = pending.takeUpTo(offset); id !== undefined; id = pending.takeUpTo(offset)) {
+      // Retention may have deleted the marker's segment. Nothing would then end the transaction, and the producer's
+      // later records would be removed.
+      if (pending.lastOffset(id) < offset) continue;
+      const key = integerKey(pending.producerId(id));
+      if (!this.#aborted.has(key)) this.#aborted.set(key, 2 * id);
     }
   }
 }

@@ -22,24 +22,54 @@ export interface AbortedTransaction {
   readonly lastStableOffset: number;
 }
 
-/** Is called in marker order. */
-export type AbortedFilter = (transaction: AbortedTransaction) => boolean;
+/** In a slice, each transaction is four numbers, in the order of the fields of `AbortedTransaction`. */
+export const ABORTED_FIELDS = 4;
+export const ABORTED_PER_SLICE = 2048;
+
+type IndexedSegments = Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>;
 
 /**
  * Returns the aborted transactions that overlap the offset range `[from, to)`. The first element of `segments` must be
  * the segment that contains `from`.
  */
 export async function abortedBetween(
-  segments: Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>,
+  segments: IndexedSegments,
   from: number,
   to: number,
-  isWanted?: AbortedFilter,
 ): Promise<AbortedTransaction[]> {
   const found: AbortedTransaction[] = [];
   for (const segment of [...segments]) {
-    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, found, isWanted)) break;
+    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, found)) break;
   }
   return found;
+}
+
+/**
+ * Yields the aborted transactions of `segments` that start below `to`. Each slice is the result of reading at most
+ * `ABORTED_PER_SLICE` entries, and may be empty.
+ */
+export async function* abortedSlices(segments: IndexedSegments, to: number): AsyncGenerator<Float64Array> {
+  for (const segment of [...segments]) {
+    if (!segment.hasTransactions) continue;
+    const index = await segment.transactions();
+    for (let entry = 0; entry < index.count; ) {
+      const end = Math.min(index.count, entry + ABORTED_PER_SLICE);
+      const slice = new Float64Array((end - entry) * ABORTED_FIELDS);
+      let length = 0;
+      let isLast = false;
+      while (entry < end && !isLast) {
+        const { producerId, firstOffset, lastOffset, lastStableOffset } = index.at(entry++);
+        isLast = lastStableOffset >= to;
+        if (firstOffset >= to) continue;
+        slice[length++] = producerId;
+        slice[length++] = firstOffset;
+        slice[length++] = lastOffset;
+        slice[length++] = lastStableOffset;
+      }
+      yield slice.subarray(0, length);
+      if (isLast) return;
+    }
+  }
 }
 
 export class TransactionIndex {
@@ -80,13 +110,24 @@ export class TransactionIndex {
    * Collects the aborted transactions that overlap `[from, to)` in the `into` array. Returns true if later segments
    * cannot contain any more of them. See `abortedBetween`.
    */
-  collect(from: number, to: number, into: AbortedTransaction[], isWanted?: AbortedFilter): boolean {
-    for (let entry = 0; entry < this.#count; entry++) {
-      const aborted = this.at(entry);
-      if (aborted.lastOffset >= from && aborted.firstOffset < to && (isWanted?.(aborted) ?? true)) into.push(aborted);
-      if (aborted.lastStableOffset >= to) return true;
+  collect(from: number, to: number, into: AbortedTransaction[]): boolean {
+    for (let entry = this.#countBelow(from); entry < this.#count; entry++) {
+      const at = entry * ENTRY_BYTES;
+      if (readInt64(this.#bytes, at + 10) < to) into.push(this.at(entry));
+      if (readInt64(this.#bytes, at + 26) >= to) return true;
     }
     return false;
+  }
+
+  /** The number of transactions with markers below `offset`. */
+  #countBelow(offset: number): number {
+    let low = 0;
+    for (let high = this.#count; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (readInt64(this.#bytes, middle * ENTRY_BYTES + 18) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /** Removes transactions with markers at or above `offset`. */

@@ -73,6 +73,7 @@ it('sends an aborted transaction once, however many segments it spans, and remov
     });
   const [few, many] = [await run(1), await run(10)];
   expect(many.total).toBeLessThan(1.2 * few.total);
+  expect(many.largest).toBeLessThan(65 * 1024);
   expect(many.lines.filter((line) => line.includes('k=v'))).toHaveLength(1);
   expect(many.lines.filter((line) => line.includes('marker'))).toHaveLength(PRODUCERS + 1);
 });
