@@ -622,6 +622,17 @@ async function planRestore(
     dataLogs.reduce((sum, each) => sum + scanOf(each).producerCount, 0),
     DIVIDE,
   );
+  // `--config` may have changed the policy.
+  const cleaned = targets
+    .filter(({ topic }) => topic.configs.get('cleanup.policy')?.includes('compact'))
+    .flatMap(({ source }) => source.partitions.map(scanOf));
+  for (const [kind, count] of [
+    ['aborted transactions of compacted topics', 'abortedCount'],
+    ['producers of compacted topics', 'producerCount'],
+  ] as const) {
+    const entries = cleaned.reduce((sum, scan) => sum + scan[count], 0);
+    chargeCount(total, kind, entries, DIVIDE);
+  }
   // The limit applies per log directory, and to followers' logs too, so this is only an estimate.
   if (aborted > 0 && aborted > (await totalLimit(cluster, MAX_ABORTS_CONFIG))) {
     warn(

@@ -40,6 +40,9 @@ const LIMITS = {
   /** A producer counts once for each partition that it has written to. */
   producers: { entries: MAX_PRODUCERS, chars: 0, entryBytes: 600 },
   'aborted transactions': { entries: UNLIMITED, chars: 0, entryBytes: 70 },
+  /** What the cleaner holds, in addition to the two kinds above. A producer may be inside a transaction. */
+  'producers of compacted topics': { entries: UNLIMITED, chars: 0, entryBytes: 200 },
+  'aborted transactions of compacted topics': { entries: UNLIMITED, chars: 0, entryBytes: 40 },
   /** The scheduler's index, and the set in which a promotion collects them. Payloads stay on disk. */
   'delayed messages': { entries: UNLIMITED, chars: 0, entryBytes: 200 },
   /** An entry is a MiB of `CLEANER_MIB`. */

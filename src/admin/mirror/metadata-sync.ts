@@ -86,6 +86,7 @@ export interface SyncResult {
 /**
  * Charges what the records of a mirror's partitions can take. They are copied independently of the syncs, so every
  * partition counts as having records, and the producers that a log directory allows by default are set aside.
+ * Aborted transactions count toward those.
  */
 export function chargeMirroredPartitions(total: CopyTotal, partitions: number): void {
   if (partitions > MAX_PARTITIONS) {

@@ -79,6 +79,17 @@ it.each([
   expect((await world.restore(fresh, { maxMemoryBytes: suggestedIn(outcome) })).topics).toHaveLength(1);
 });
 
+it("a restore charges what the cleaner holds for a compacted topic's producers", async () => {
+  const { world, old, fresh } = await start();
+  await addProducers(world);
+  await compact(world, old);
+  await world.backUp(old);
+  // The cleaner, one partition, and 100 producers at 700 bytes.
+  const maxMemoryBytes = 150 * MIB + 24_000 + 70_000;
+  const outcome = await world.restore(fresh, { dryRun: true, maxMemoryBytes }).then(() => 'restored', String);
+  expect(outcome).toContain('too many producers of compacted topics');
+});
+
 it('verify and the first refusal name a limit with which a large backup passes', async () => {
   const { world, old, fresh } = await start();
   const archive = new Archive(world.bucket);

@@ -8,6 +8,11 @@ import { readMarker } from './producer-checks.ts';
 
 /** Every 2^31 offsets need a segment, even without records. */
 const MAX_LAPS = 10_000;
+/**
+ * A mirror's budget sets memory aside for producers, at 600 bytes each, and its aborted transactions share that. One
+ * takes up to 70 bytes in its index, and 40 more during a compaction.
+ */
+const ABORTS_PER_PRODUCER = 5;
 /** A count visits every segment, so appends in between only add to it. */
 const RECOUNT_MS = 1000;
 
@@ -28,7 +33,7 @@ interface Appended extends Configured {
   readonly producers: KnownProducers;
 }
 
-/** A restore has counted its producers before it starts, against a limit that the operator can raise. */
+/** A restore has counted its producers and aborted transactions before it starts, against a limit that the operator can raise. */
 function isRestore({ config }: Configured): boolean {
   return config.mirror?.mirror === RESTORE_MIRROR;
 }
@@ -42,7 +47,7 @@ export class MirrorLimits {
   readonly #logs: () => readonly Counted[];
   readonly #maxAborts: number;
   readonly #maxProducers: number;
-  #held = { producers: 0, aborts: 0, laps: 0, countedMs: Number.NEGATIVE_INFINITY };
+  #held = { producers: 0, mirroredAborts: 0, aborts: 0, laps: 0, countedMs: Number.NEGATIVE_INFINITY };
 
   /**
    * @param maxAborts `samsa.mirror.max.aborted.transactions`. Transaction indexes stay in memory, and one
@@ -76,10 +81,13 @@ export class MirrorLimits {
     const laps = lapsBetween(log.nextOffset, batches.at(-1)!.nextOffset);
     if (producers + aborts + laps === 0) return;
     const held = this.#count();
-    if (producers > 0 && held.producers + producers > this.#maxProducers) {
+    const mirroredAborts = isRestore(log) ? 0 : aborts;
+    const weight = held.producers + producers + (held.mirroredAborts + mirroredAborts) / ABORTS_PER_PRODUCER;
+    if (producers + mirroredAborts > 0 && weight > this.#maxProducers) {
       throw new KafkaError(
         'POLICY_VIOLATION',
-        `cannot copy into ${log.name}: mirrors may have at most ${this.#maxProducers} producers per log directory. ` +
+        `cannot copy into ${log.name}: mirrors may have at most ${this.#maxProducers} producers per log directory, ` +
+          `and ${ABORTS_PER_PRODUCER} aborted transactions count as one. ` +
           'Wait for idle ones to expire (producer.id.expiration.ms), copy fewer topics at a time, or if you trust the source, raise samsa.mirror.max.producers and restart the brokers',
       );
     }
@@ -96,17 +104,22 @@ export class MirrorLimits {
     }
     held.laps += laps;
     held.producers += producers;
+    held.mirroredAborts += mirroredAborts;
     held.aborts += aborts;
   }
 
   #count() {
     const countedMs = this.#clock.monotonic();
     if (countedMs - this.#held.countedMs < RECOUNT_MS) return this.#held;
-    this.#held = { producers: 0, aborts: 0, laps: 0, countedMs };
+    this.#held = { producers: 0, mirroredAborts: 0, aborts: 0, laps: 0, countedMs };
     for (const log of this.#logs()) {
       if (log.config.mirror === null) continue;
-      if (!isRestore(log)) this.#held.producers += log.producers.size;
-      this.#held.aborts += log.abortedCount;
+      const { abortedCount } = log;
+      if (!isRestore(log)) {
+        this.#held.producers += log.producers.size;
+        this.#held.mirroredAborts += abortedCount;
+      }
+      this.#held.aborts += abortedCount;
       this.#held.laps += lapsBetween(log.logStartOffset, log.logEndOffset);
     }
     return this.#held;

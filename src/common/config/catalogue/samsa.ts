@@ -348,7 +348,8 @@ export const samsaKeys = {
     default: '300000',
     importance: 'LOW',
     valid: '[0,...]',
-    description: 'The maximum number of producers in the partitions of unpromoted mirrors, per log directory.',
+    description:
+      'The maximum number of producers in the partitions of unpromoted mirrors, per log directory. Five aborted transactions count as one producer.',
   },
   'samsa.remote.storage': {
     type: 'STRING',
