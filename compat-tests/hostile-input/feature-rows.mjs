@@ -202,8 +202,26 @@ export function featureRows(corpus) {
       return [errorName(responses[0].partitions.find(({ partitionIndex }) => partitionIndex === 0).errorCode)];
     };
   };
+  /** Pipelines lookups on 24 connections. Each would keep a batch of 900 KB until the thread for large jobs is free. */
+  const timeLookups = (isReset) => async (target, topic) => {
+    const value = Buffer.concat([randomBytes(900_000), Buffer.alloc(isReset ? 30e6 : 2e6)]);
+    await produce(target, users[1], topic, [[zstd([recordOf({ value })])]]);
+    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
+    const lookup = framed('ListOffsets', 1, { replicaId: -1, topics });
+    return async (user) => {
+      const send = (count, end) => exchange(target.ports.broker, user, Array(count).fill(lookup), undefined, end);
+      if (isReset) for (let round = 0; round < 24; round++) await send(64, () => sleep(200));
+      const frames = await Promise.all(isReset ? [send(1)] : times(24, () => send(64)));
+      return frames.flat().map((frame) => {
+        const response = corpus.decodeResponse(messageNamed('ListOffsetsResponse'), 1, frame);
+        return errorName(response.topics[0].partitions[0].errorCode);
+      });
+    };
+  };
 
   return [
+    row('time lookups: pipelined', 'NONE', timeLookups(false)),
+    row('time lookups: pipelined and reset', 'NONE', timeLookups(true)),
     // The dropped records are garbage until the next collection. If they were kept, they would take 2 GB.
     { ...row('disconnect while waiting', 'NONE', disconnectWhileWaiting), growthLimitMib: 800 },
     stalled('pages', 503, (topic) => `GET /consume?topic=${topic}`),

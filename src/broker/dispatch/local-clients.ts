@@ -1,3 +1,4 @@
+import { KafkaError } from '../../../protocol/errors.ts';
 import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
 import { Throttles } from '../../client/throttles.ts';
@@ -8,9 +9,10 @@ import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
-import { type Excerpt, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
+import { type ExcerptFor, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import { ANONYMOUS, type Principal } from '../../common/security/principal.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { poolClientOf } from '../handlers/request-context.ts';
 import { brokerHandlers } from '../handlers/table.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
@@ -45,11 +47,13 @@ export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 
   readonly clock: Clock;
   readonly random: Random;
   readonly network: Network;
-  readonly excerpt: Excerpt;
+  readonly excerptFor: ExcerptFor;
   readonly scheduler: Scheduler;
   readonly brokerClient: BrokerClient;
   readonly tracing?: Tracing | undefined;
 }
+
+const CLOSED = new KafkaError('NETWORK_EXCEPTION', 'the client is closed');
 
 export class LocalClients {
   readonly #options: LocalClientsOptions;
@@ -69,12 +73,14 @@ export class LocalClients {
 
   /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
   open(options: LocalClientOptions): LocalClient {
-    const { serve, config, clock, random, network, tracing, excerpt, scheduler, brokerClient } = this.#options;
+    const { serve, config, clock, random, network, tracing, excerptFor, scheduler, brokerClient } = this.#options;
     const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = MAX_RECORD_BYTES } = options;
     // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
     const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
     const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
     const { address, ...listener } = this.#listener(options.listenerName);
+    const closed = new AbortController();
+    const excerpt = excerptFor({ client: poolClientOf(user), signal: closed.signal });
     const client = new LocalClient({
       clientId,
       clock,
@@ -97,7 +103,10 @@ export class LocalClients {
       identity: { ...listener, clientHost, clientPort },
       maxRequestBytes: config.socketRequestMaxBytes,
     });
-    client.onClose(() => void this.#open.delete(client));
+    client.onClose(() => {
+      this.#open.delete(client);
+      closed.abort(CLOSED);
+    });
     this.#open.add(client);
     if (this.#isClosed) void client.close();
     return client;

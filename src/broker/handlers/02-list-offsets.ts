@@ -22,6 +22,7 @@ import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { noRoomError, WAITING_BYTES } from '../log/appends/prepare.ts';
 import type { Isolation } from '../log/log.ts';
+import type { Searcher } from '../log/time-searches.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -43,6 +44,7 @@ type PartitionResponse = NonNullable<
 >[number];
 
 const NOT_FOUND = { offset: -1, timestamp: -1n, leaderEpoch: -1 };
+const ANSWERED = new KafkaError('REQUEST_TIMED_OUT', 'the request has been answered');
 
 export const listOffsets = handler({
   api: LIST_OFFSETS,
@@ -52,6 +54,18 @@ export const listOffsets = handler({
   async handle(request, context, broker) {
     const isolation = isolationOf(request);
     const duplicates = duplicatePartitions(request.topics);
+    let ended: AbortController | undefined;
+    let searcher: Searcher | undefined;
+    // Most requests need no search.
+    const searcherOf = (): Searcher => {
+      if (searcher !== undefined) return searcher;
+      ended = new AbortController();
+      const discarded = context.discardSignal();
+      if (discarded.aborted) ended.abort(discarded.reason);
+      discarded.addEventListener('abort', () => ended?.abort(discarded.reason));
+      searcher = broker.timeSearches.searcher({ client: poolClientOf(context), signal: ended.signal });
+      return searcher;
+    };
     const inTime = <T>({ log }: Partition, found: Promise<T>): Promise<T> => {
       if (log.config.tiering === null) return found;
       const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.remoteListOffsetsRequestTimeoutMs;
@@ -88,13 +102,17 @@ export const listOffsets = handler({
                     `timestamp ${timestamp} needs a newer ListOffsets version`,
                   );
                 }
-                const { leaderEpoch, ...found } = await inTime(partition, lookUp(partition, timestamp, isolation));
+                const { leaderEpoch, ...found } = await inTime(
+                  partition,
+                  lookUp(partition, timestamp, isolation, searcherOf),
+                );
                 return {
                   partitionIndex,
                   ...found,
                   ...(context.apiVersion < FIRST_VERSION_WITH_EPOCH ? {} : { leaderEpoch }),
                 };
               } catch (thrown) {
+                ended?.signal.throwIfAborted();
                 const { error, errorCode } = toKafkaError(thrown);
                 const isUnknown = error === 'OFFSET_NOT_AVAILABLE' && context.apiVersion < FIRST_NOT_AVAILABLE_VERSION;
                 return {
@@ -108,6 +126,8 @@ export const listOffsets = handler({
         ),
       })),
     );
+    // Searches that have timed out may still be waiting.
+    ended?.abort(ANSWERED);
     return { topics };
   },
 
@@ -161,7 +181,12 @@ function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRe
   return isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';
 }
 
-async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): Promise<typeof NOT_FOUND> {
+async function lookUp(
+  partition: Partition,
+  timestamp: bigint,
+  isolation: Isolation,
+  searcherOf: () => Searcher,
+): Promise<typeof NOT_FOUND> {
   const { log } = partition;
   const at = (offset: number) => ({ offset, timestamp: -1n, leaderEpoch: log.epochForOffset(offset) ?? -1 });
   const highestTiered = (): number => log.tiered.remote?.highestOffset ?? -1;
@@ -184,8 +209,8 @@ async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolat
     default: {
       const found =
         timestamp === BigInt(MAX_TIMESTAMP)
-          ? await log.offsetOfMaxTimestamp()
-          : await log.offsetForTimestamp(timestamp);
+          ? await log.offsetOfMaxTimestamp(searcherOf())
+          : await log.offsetForTimestamp(timestamp, searcherOf());
       if (found === null || found.offset >= partition.endOffset(isolation)) {
         if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
         return NOT_FOUND;

@@ -18,6 +18,7 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
+import type { TimeSearches } from '../log/time-searches.ts';
 import type { Controller } from '../metadata/controller.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
@@ -214,6 +215,7 @@ export interface BrokerContext extends ControllerContext {
   readonly produceBacklog: ProduceBacklog;
   /** The bytes of the counts that wait for the scheduler. The pool is separate, since a count needs only Describe. */
   readonly waitingCounts: FairPool;
+  readonly timeSearches: TimeSearches;
   readonly transactionalWrites: TransactionalWrites;
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;

@@ -5,7 +5,7 @@ import { CorruptBatchError, isCorruption } from '../../../protocol/records/verif
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
-import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
@@ -17,11 +17,15 @@ import type { Segment } from './segments/segment.ts';
 import { abortedBetween } from './segments/transaction-index.ts';
 import { verifySearch } from './segments/verify-search.ts';
 import { type FoundRecord, timeLookup } from './time-lookup.ts';
+import type { Searcher, Tier } from './time-searches.ts';
 
 export interface OffsetAtTimestamp extends FoundRecord {
   /** The leader epoch of the record, or −1 if unknown. */
   readonly leaderEpoch: number;
 }
+
+/** `remote` means that the search needs a remote turn. */
+type Searched = OffsetAtTimestamp | null | 'remote';
 
 /**
  * The smallest read that is returned as a file region. For smaller reads, copying into a buffer is faster than locating
@@ -193,60 +197,73 @@ export class LogReader {
     return { records: buffers, sizeInBytes, nextOffset: to, abortedTransactions };
   }
 
-  offsetForTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
-    return this.#orFail(this.#searchTimestamp(timestamp));
+  offsetForTimestamp(timestamp: number | bigint, searcher: Searcher): Promise<OffsetAtTimestamp | null> {
+    return this.#search(searcher, (tier) => this.#searchTimestamp(timestamp, searcher, tier));
   }
 
-  async #searchTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
+  /** Searches in a local turn, and again in a remote one if it turns out that remote storage must be read. */
+  async #search(searcher: Searcher, search: (tier: Tier) => Promise<Searched>): Promise<OffsetAtTimestamp | null> {
+    for (let tier: Tier = 'local'; ; tier = 'remote') {
+      const found = await searcher.inTurn(tier, () => this.#orFail(search(tier)));
+      if (found !== 'remote') return found;
+    }
+  }
+
+  async #searchTimestamp(timestamp: number | bigint, requester: Requester, tier: Tier): Promise<Searched> {
     const { logStartOffset } = this.#log;
     const roughly = notAfter(timestamp);
-    for (const segment of this.#eachSegment()) {
+    for (const { segment, isRemote } of this.#eachSegment()) {
       if ((await segment.largestTimestamp()).timestamp < roughly) continue;
+      if (isRemote && tier === 'local') return 'remote';
       const before = await segment.withIndexes(({ times }) => times.lookup(roughly).offset);
       const position = await segment.startFor(Math.max(before, logStartOffset));
-      for await (const batch of this.#liveBatches(segment, position)) {
+      for await (const batch of this.#liveBatches(segment, position, requester.signal)) {
         if (batch.maxTimestamp < roughly) continue;
-        const found = await this.#findIn(batch, timestamp, logStartOffset);
+        const found = await this.#findIn(batch, timestamp, logStartOffset, requester);
         if (found !== undefined) return this.#toResult(batch, found);
       }
     }
     return null;
   }
 
-  offsetOfMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
-    return this.#orFail(this.#searchMaxTimestamp());
+  offsetOfMaxTimestamp(searcher: Searcher): Promise<OffsetAtTimestamp | null> {
+    return this.#search(searcher, (tier) => this.#searchMaxTimestamp(searcher, tier));
   }
 
-  async #searchMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
+  async #searchMaxTimestamp(requester: Requester, tier: Tier): Promise<Searched> {
     let holder: SearchedSegment | undefined;
+    let isHolderRemote = false;
     // A record without a timestamp is treated as having timestamp −1, so it is returned only if no record has a
     // timestamp.
     let max = Number.NEGATIVE_INFINITY;
-    for (const segment of this.#eachSegment()) {
+    for (const { segment, isRemote } of this.#eachSegment()) {
       const { timestamp } = await segment.largestTimestamp();
       if (timestamp > max) {
         max = timestamp;
         holder = segment;
+        isHolderRemote = isRemote;
       }
     }
     if (holder === undefined) return null;
+    if (isHolderRemote && tier === 'local') return 'remote';
     const { offset } = await holder.largestTimestamp();
     this.#checkReadable();
     const indexed = await holder.withIndexes(({ times }) => times.lookup(max).offset);
     const position = await holder.startFor(Math.max(offset, indexed));
-    for await (const batch of this.#liveBatches(holder, position)) {
+    for await (const batch of this.#liveBatches(holder, position, requester.signal)) {
       if (batch.maxTimestamp < max) continue;
-      const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
+      const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0, requester);
       if (found !== undefined) return this.#toResult(batch, found);
     }
     return null;
   }
 
   /** Yields the batches that end at or above the log start offset. They are verified, since lookups trust headers. */
-  async *#liveBatches(segment: SearchedSegment, position: number): AsyncGenerator<BatchView> {
+  async *#liveBatches(segment: SearchedSegment, position: number, signal: AbortSignal): AsyncGenerator<BatchView> {
     const { name, logStartOffset } = this.#log;
     let failure: CorruptBatchError | undefined;
     for await (const located of segment.scanToEnd(position)) {
+      signal.throwIfAborted();
       for (const { batch } of located) {
         const baseOffset = baseOffsetAt(batch.buffer, batch.start);
         // Only its successor can show that a corrupt batch has been deleted.
@@ -258,7 +275,12 @@ export class LogReader {
     if (failure !== undefined) throw failure;
   }
 
-  async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {
+  async #findIn(
+    batch: BatchView,
+    timestamp: number | bigint,
+    minOffset: number,
+    requester: Requester,
+  ): Promise<FoundRecord | undefined> {
     const { maxDecompressedMessageBytes: maxRecordBytes, maxDecompressedBatchBytes } = this.#log.config;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
     if (this.#executor === undefined || batch.compression === 'none')
@@ -266,21 +288,19 @@ export class LogReader {
     const here = this.#budget.try(() => tryHere(timeLookup, input));
     if (here !== undefined) return here.found;
     try {
-      return (await runElsewhere(timeLookup, input, this.#executor, maxDecompressedBatchBytes, this.#log.closeSignal))
-        .found;
-    } catch (error) {
+      return (await runElsewhere(timeLookup, input, this.#executor, maxDecompressedBatchBytes, requester)).found;
+    } finally {
       this.#checkReadable();
-      throw error;
     }
   }
 
   /** Yields the remote segments, followed by the local ones. */
-  *#eachSegment(): Generator<SearchedSegment> {
+  *#eachSegment(): Generator<{ segment: SearchedSegment; isRemote: boolean }> {
     const log = this.#log;
     const remote = log.logStartOffset < log.localStartOffset ? this.#requireRemote().segments() : [];
-    for (const segment of [...remote, ...log.segments.values()]) {
+    for (const [at, segment] of [...remote, ...log.segments.values()].entries()) {
       this.#checkReadable();
-      yield segment;
+      yield { segment, isRemote: at < remote.length };
     }
   }
 

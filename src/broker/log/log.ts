@@ -34,6 +34,7 @@ import type { Holes } from './recovery/holes.ts';
 import type { Segment } from './segments/segment.ts';
 import { renameDirectory } from './segments/segment-files.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
+import type { Searcher } from './time-searches.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
@@ -336,13 +337,13 @@ export class Log {
   }
 
   /** Finds the first record whose timestamp is at or after `timestamp`. Returns `null` if there is none. */
-  offsetForTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
-    return this.#reader.offsetForTimestamp(timestamp);
+  offsetForTimestamp(timestamp: number | bigint, searcher: Searcher): Promise<OffsetAtTimestamp | null> {
+    return this.#reader.offsetForTimestamp(timestamp, searcher);
   }
 
   /** The first record with the highest timestamp; `null` if there are no records. */
-  offsetOfMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
-    return this.#reader.offsetOfMaxTimestamp();
+  offsetOfMaxTimestamp(searcher: Searcher): Promise<OffsetAtTimestamp | null> {
+    return this.#reader.offsetOfMaxTimestamp(searcher);
   }
 
   // Leader epochs

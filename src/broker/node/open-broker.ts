@@ -267,8 +267,8 @@ function openLocalClients(
     warnings.warn('oversized job', (leftOut) =>
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
-  const excerpt = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
-  const ports = { clock, random, network, scheduler, tracing, excerpt, onCorruption, onOversized };
+  const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
+  const ports = { clock, random, network, scheduler, tracing, excerptFor, onCorruption, onOversized };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

@@ -5,6 +5,7 @@ import { TurnBudget } from '../../common/async/scheduler.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
+import { TimeSearches } from '../log/time-searches.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { brokerProducer } from '../peers/broker-producer.ts';
@@ -36,7 +37,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     parked,
     fetchMemory,
     buffers,
-    excerpt: excerptsBy(executor, config.samsaMaxDecompressedBatchBytes),
+    excerptFor: excerptsBy(executor, config.samsaMaxDecompressedBatchBytes),
   };
   const deadLetters: DeadLetterPorts = {
     ...reading,
@@ -57,6 +58,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       ...reading,
       random,
       persister,
+      timeSearches: new TimeSearches(),
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats: new ShareStats(),

@@ -17,7 +17,9 @@ export function openClient(
   config: ClientConfig,
   open?: ConstructorParameters<typeof Cluster>[2],
 ): Cluster {
-  const excerpts = excerptsBy(executor, broker.samsaMaxDecompressedBatchBytes);
+  // The broker itself is the client, and its jobs end with the executor.
+  const requester = { client: '', signal: new AbortController().signal };
+  const excerpts = excerptsBy(executor, broker.samsaMaxDecompressedBatchBytes)(requester);
   const excerpt: Excerpt = (batch, limits) => excerpts(batch, { ...limits, maxRecordBytes: MAX_RECORD_BYTES });
   return new Cluster(
     config,

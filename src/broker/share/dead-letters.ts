@@ -24,9 +24,9 @@ import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { compressionJob } from '../../common/records/compression.ts';
-import { type Excerpt, MAX_HEADERS } from '../../common/records/excerpt.ts';
+import { type ExcerptFor, MAX_HEADERS } from '../../common/records/excerpt.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
@@ -70,7 +70,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly image: () => MetadataImage;
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
-  readonly excerpt: Excerpt;
+  readonly excerptFor: ExcerptFor;
   readonly executor: Executor;
   readonly budget: DeadLetterBudget;
   readonly warn: SharePorts['warn'];
@@ -159,6 +159,7 @@ async function writePart(
   ports: DeadLetterPorts,
 ): Promise<boolean> {
   const { budget, clock } = ports;
+  const requester = { client: progress.client, signal: dead.signal };
   const maxRecordsBytes = maxBytes - BATCH_HEADER_BYTES;
   // A record may fit once its headers are left out.
   const maxOriginalBytes = (copiesRecords ? maxRecordsBytes : 0) + MAX_BYTES;
@@ -185,7 +186,9 @@ async function writePart(
       if (offset >= originals.nextOffset) {
         const mustYield =
           readBytes >= MAX_BYTES || clock.monotonic() > deadlineMs || budget.pauseMs(progress.client) > 0;
-        const read = mustYield ? undefined : await readOriginals(dead.partition, offset, maxOriginalBytes, ports);
+        const read = mustYield
+          ? undefined
+          : await readOriginals(dead.partition, offset, maxOriginalBytes, requester, ports);
         if (read === undefined) {
           await flush(offset);
           return mustYield;
@@ -330,6 +333,7 @@ async function readOriginals(
   partition: Partition,
   offset: number,
   maxRecordBytes: number,
+  requester: Requester,
   ports: DeadLetterPorts,
 ): Promise<Originals | undefined> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
@@ -341,7 +345,7 @@ async function readOriginals(
   if (reads[0]!.pending !== undefined) {
     // The records are still being fetched from remote storage. The read has already waited, so retry immediately.
     release();
-    return readOriginals(partition, offset, maxRecordBytes, ports);
+    return readOriginals(partition, offset, maxRecordBytes, requester, ports);
   }
   const { error } = reads[0]!;
   if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
@@ -361,7 +365,7 @@ async function readOriginals(
     if (batch.magic >= 2 && offset < batch.baseOffset) return none(batch.baseOffset);
     if (batch.isControl) return none(batch.nextOffset);
     const limits = { fromOffset: offset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
-    const copy = await ports.excerpt(batch.bytes(), {
+    const copy = await ports.excerptFor(requester)(batch.bytes(), {
       ...limits,
       maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
     });
@@ -380,6 +384,8 @@ async function readOriginals(
       storedBytesEach: batch.sizeInBytes / Math.max(batch.count, 1),
     };
   } catch (error) {
+    // A cancelled read does not mean that the record is unreadable.
+    requester.signal.throwIfAborted();
     if (error instanceof KafkaError) return isMalformed(error) ? unreadable() : unknown(offset + 1);
     throw error;
   } finally {

@@ -4,6 +4,7 @@
  */
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Isolation } from '../log/log.ts';
+import type { Searcher } from '../log/time-searches.ts';
 import type { Partition } from '../replication/partition.ts';
 import { isAcquirable, type OffsetRange, type Window } from './window.ts';
 
@@ -36,13 +37,14 @@ export async function firstOffsetOf(
   partition: Partition,
   { offsetReset }: Pick<ShareGroupSettings, 'offsetReset'>,
   nowMs: number,
+  searcherOf: () => Searcher,
 ): Promise<number> {
   const { log } = partition;
   if (offsetReset === 'earliest') return log.logStartOffset;
   partition.leader.checkEpochCommitted();
   const highWatermark = partition.endOffset('highWatermark');
   if (offsetReset === 'latest') return highWatermark;
-  const found = await log.offsetForTimestamp(nowMs - offsetReset);
+  const found = await log.offsetForTimestamp(nowMs - offsetReset, searcherOf());
   return Math.min(found?.offset ?? highWatermark, highWatermark);
 }
 

@@ -38,6 +38,8 @@ export interface ShareFetchOptions extends Demand {
   readonly prefetchRecords: number;
   /** Returns whether the member's session still exists. Records acquired without a session would never be released. */
   readonly mayAcquire: () => boolean;
+  /** See `RequestContext.discardSignal`. */
+  readonly discardSignal: () => AbortSignal;
 }
 
 /**
@@ -203,13 +205,14 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   }
 
   async #lookUp(plan: readonly Planned[], read: LogRead): Promise<LocatedRead> {
-    const { clock, excerpt } = this.#ports;
-    const { client, mayAcquire } = this.#options;
+    const { clock, excerptFor } = this.#ports;
+    const { client, mayAcquire, discardSignal } = this.#options;
+    const excerpt = excerptFor({ client, signal: discardSignal() });
     const stretches = [];
     for (const step of stepsOf(plan, read)) {
       if (step !== undefined) await nextTurn(clock);
       if (!mayAcquire()) break;
-      stretches.push(await step?.((batch, limits) => excerpt(batch, limits, client)));
+      stretches.push(await step?.(excerpt));
     }
     return { ...read, stretches };
   }

@@ -71,6 +71,8 @@ export class SharePartition {
   #isWanted = false;
   #mayBeStale = false;
   #writes = 0;
+  /** Cancels the search for the start offset. */
+  #searching: AbortController | undefined;
   /** Set while dead-letter records are being written. */
   #archiving: AbortController | undefined;
   #failure: KafkaError | undefined;
@@ -156,6 +158,7 @@ export class SharePartition {
     this.#charge();
     this.#timer?.cancel();
     this.#archiving?.abort(failure);
+    this.#searching?.abort(failure);
     this.#onClosed();
     this.#wake();
   }
@@ -168,7 +171,11 @@ export class SharePartition {
     if (this.#failure !== undefined || (stateEpoch === this.#stateEpoch && !isNew)) return;
     // A retry topic is created when its first record is written, so the group must read it from the beginning.
     const settings = this.#isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
-    const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
+    const searcherOf = () => {
+      this.#searching = new AbortController();
+      return this.#ports.timeSearches.searcher({ client: this.group.client, signal: this.#searching.signal });
+    };
+    const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now(), searcherOf) : startOffset;
     const { runs, turns } = this.#ports;
     const { owner } = this.group;
     await turns.call(owner, () => {

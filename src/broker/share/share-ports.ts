@@ -5,9 +5,10 @@ import type { TurnBudget } from '../../common/async/scheduler.ts';
 import type { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
-import type { Excerpt } from '../../common/records/excerpt.ts';
+import type { ExcerptFor } from '../../common/records/excerpt.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
+import type { TimeSearches } from '../log/time-searches.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { Run } from './window.ts';
@@ -34,7 +35,9 @@ export const ERRORS_FRACTION = 1 / 8;
 
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
-  readonly excerpt: Excerpt;
+  readonly excerptFor: ExcerptFor;
+  /** The turns for finding start offsets by duration. */
+  readonly timeSearches: TimeSearches;
   /** Held for a client while one of its fetches looks for records in sparse batches. */
   readonly lookups: KeyedMutex;
   readonly random: Pick<Random, 'float'>;

@@ -3,29 +3,36 @@
  * that is no longer charged to anyone once their caller has given up.
  */
 export class Lines {
-  /** The waiting tasks of each key that has a running one. */
-  readonly #lines = new Map<string, Set<() => void>>();
+  /** The tasks of each key that has a running one. */
+  readonly #lines = new Map<string, { running: number; readonly waiting: Set<() => void> }>();
+  readonly #width: number;
+
+  /** @param width how many tasks of one key may run at once */
+  constructor(width = 1) {
+    this.#width = width;
+  }
 
   isBusy(key: string): boolean {
     return this.#lines.has(key);
   }
 
   /**
-   * Calls `work` once all earlier tasks for the same key have settled, and synchronously if there are none. If the signal
+   * Calls `work` in its turn among the tasks of the same key, and synchronously if it need not wait. If the signal
    * is aborted first, rejects with its reason.
    */
   async run<T>(key: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
-    const line = this.#lines.get(key) ?? new Set();
-    if (this.#lines.has(key)) await turnIn(line, signal);
-    else this.#lines.set(key, line);
+    const line = this.#lines.get(key) ?? { running: 0, waiting: new Set() };
+    this.#lines.set(key, line);
+    if (line.running < this.#width) line.running++;
+    else await turnIn(line.waiting, signal);
     try {
       signal.throwIfAborted();
       return await work();
     } finally {
-      const [next] = line;
-      if (next === undefined) this.#lines.delete(key);
-      else next();
+      const [next] = line.waiting;
+      if (next !== undefined) next();
+      else if (--line.running === 0) this.#lines.delete(key);
     }
   }
 }

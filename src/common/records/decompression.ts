@@ -6,7 +6,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
-import type { Executor, Job } from '../platform/workers/executor.ts';
+import type { Executor, Job, Requester } from '../platform/workers/executor.ts';
 
 /** The limit on decompressed size for work done on the event loop. Decompressing this many bytes takes at most 1 ms. */
 export const LOOP_BYTES = 256 * 1024;
@@ -77,15 +77,15 @@ export function tryHere<Input extends WithRecords, Output>(
 
 /**
  * Runs the work in a worker thread, on a copy of `records` made when the job starts. Rejects with the work's error,
- * with `MESSAGE_TOO_LARGE` if a batch exceeds `maxBatchBytes`, or with an `ExecutorError`.
+ * with `MESSAGE_TOO_LARGE` if a batch exceeds `maxBatchBytes`, or with an `ExecutorError`. The queue has no limit, so
+ * the caller must have charged `records` to the client, or have waited for the client's turn before reading them.
  */
 export async function runElsewhere<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,
   input: Input,
   executor: Executor,
   maxBatchBytes: number,
-  signal?: AbortSignal,
-  client?: string,
+  { client, signal }: Requester,
 ): Promise<Output> {
   const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
     executor.run(job, { input, maxBytes }, { client, signal, isLarge });

@@ -9,7 +9,7 @@ import { buildBatch, withCodec } from '../../../protocol/records/builder.ts';
 import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
-import type { Executor } from '../platform/workers/executor.ts';
+import type { Executor, Requester } from '../platform/workers/executor.ts';
 import { DEFAULT_MAX_BATCH_BYTES, decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /**
@@ -41,9 +41,11 @@ export interface ExcerptLimits {
 /**
  * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
  * many records as the limits allow, and always covers at least one offset. The next read must start at the end offset of
- * the returned batch. For `client`, see `RunOptions.client`.
+ * the returned batch.
  */
-export type Excerpt = (batch: Buffer, limits: ExcerptLimits, client?: string) => Promise<Buffer>;
+export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
+
+export type ExcerptFor = (requester: Requester) => Excerpt;
 
 export interface ExcerptInput extends ExcerptLimits {
   /** A single record batch. */
@@ -124,13 +126,13 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
 }
 
 /** Returns the function that in-process clients use to extract the requested records from a batch. */
-export function excerptsBy(executor: Executor, maxBatchBytes = DEFAULT_MAX_BATCH_BYTES): Excerpt {
-  return async (records, limits, client) => {
+export function excerptsBy(executor: Executor, maxBatchBytes = DEFAULT_MAX_BATCH_BYTES): ExcerptFor {
+  return (requester) => async (records, limits) => {
     const input = { records, ...limits };
     const isPlain = allBatches(records)[0]!.compression === 'none';
     const { buffer, byteOffset, byteLength } = isPlain
       ? excerpt.run(input)
-      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, maxBatchBytes, undefined, client)));
+      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, maxBatchBytes, requester)));
     return Buffer.from(buffer, byteOffset, byteLength);
   };
 }

@@ -5,7 +5,7 @@ import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { ClientExecutor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
@@ -21,7 +21,6 @@ export interface HttpContext {
   readonly config: ServiceConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly executor: Executor;
   readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly origins: Origins;
@@ -36,6 +35,8 @@ export interface HttpContext {
    * user, the client's network.
    */
   poolClientOf(request: FastifyRequest): string;
+  /** The executor for the request's jobs. Their input must be charged to the client until they end. */
+  executorOf(request: FastifyRequest): ClientExecutor;
   /**
    * Returns an in-process Kafka client that acts as the request's user. The client is closed when the HTTP connection
    * closes.

@@ -4,7 +4,7 @@
  */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
-import type { Executor, Job } from '../../common/platform/workers/executor.ts';
+import type { ClientExecutor, Job } from '../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../schema-registry/wire.ts';
 import type { ValueFormat } from './json-values.ts';
 import { messageBytes, toJsonMessage } from './messages.ts';
@@ -48,10 +48,10 @@ export function conversion<Input extends WithMessage, Output>(
 export function converted<Input extends WithMessage, Output>(
   { run, job }: Conversion<Input, Output>,
   input: Input,
-  executor: Executor,
+  executor: ClientExecutor,
 ): Output | Promise<Output> {
   if (messageBytes(input.message) <= LOOP_BYTES) return run(input);
-  return executor.run(job, withBytes(input, detachedCopy));
+  return executor.runForClient(job, withBytes(input, detachedCopy));
 }
 
 /** Renders a message for Samsa's native API. The properties of `before` come first in the output. */

@@ -6,7 +6,7 @@ import { type FileOperation, MemoryFileSystem } from '../../../src/common/platfo
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { batch, NOW, valuesIn } from './fixture.ts';
+import { batch, NOW, searcher, valuesIn } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 /** A number of logs that is large enough for shutdown to flush them together instead of one by one. */
@@ -185,6 +185,6 @@ async function expectRecords(logs: LogManager, count: number, epochs: number): P
     for (let epoch = 1; epoch <= epochs; epoch++) expect(log.epochForOffset(epoch - 1)).toBe(epoch);
     const [producer] = log.producers.entries();
     expect(producer?.batches.at(-1)?.lastSequence).toBe(epochs - 1);
-    expect(await log.offsetForTimestamp(NOW)).toMatchObject({ offset: 0 });
+    expect(await log.offsetForTimestamp(NOW, searcher)).toMatchObject({ offset: 0 });
   }
 }

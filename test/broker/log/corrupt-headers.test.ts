@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, values } from './fixture.ts';
 
 const RECORDS = 12;
 const PER_SEGMENT = 4;
@@ -56,7 +56,7 @@ describe.each([4, 5, 7])('a corrupt header at offset %i', (offset) => {
 
   it('causes an error in a lookup by timestamp, or does not affect it', async () => {
     const faults = await withEachFlip(offset, async (log) => {
-      const found = await log.offsetForTimestamp(NOW + 100 * offset);
+      const found = await log.offsetForTimestamp(NOW + 100 * offset, searcher);
       return found?.timestamp === NOW + 100 * offset ? undefined : `finds ${found?.offset}`;
     });
     expect(faults).toEqual([]);

@@ -5,7 +5,7 @@ import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import type { Executor, Job, RunOptions } from '../../../src/common/platform/workers/executor.ts';
 import { excerptsBy } from '../../../src/common/records/excerpt.ts';
-import { append, NOW, openLog } from './fixture.ts';
+import { append, NOW, openLog, searcher } from './fixture.ts';
 
 /** An executor that runs each job immediately, and records where the caller asked for it to run. */
 class WatchedExecutor implements Executor {
@@ -49,7 +49,7 @@ describe('a compressed batch', () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({ checkCompressedRecords: false }, { executor });
     await append(log, compressed(2000 * KIB));
-    expect(await log.offsetForTimestamp(NOW + 4)).toMatchObject({ offset: 4, timestamp: NOW + 4 });
+    expect(await log.offsetForTimestamp(NOW + 4, searcher)).toMatchObject({ offset: 4, timestamp: NOW + 4 });
     expect(executor.runs).toEqual(['time-lookup', 'time-lookup, alone']);
   });
 
@@ -89,14 +89,14 @@ describe('samsa.max.decompressed.batch.bytes', () => {
     await expect(append(log, sent)).rejects.toMatchObject(refusal);
     log.updateConfig({ ...log.config, maxDecompressedBatchBytes: 34 * KIB * KIB });
     await append(log, sent);
-    expect(await log.offsetForTimestamp(NOW + 32)).toMatchObject({ offset: 32 });
+    expect(await log.offsetForTimestamp(NOW + 32, searcher)).toMatchObject({ offset: 32 });
   });
 
   it('applies to an uncompressed batch only if the topic would compress it', async () => {
     const { log } = await openLog({ maxMessageBytes: 2 ** 26 }, { executor: new WatchedExecutor() });
     const sent = compressed(KIB * KIB, { compression: 'none' }, 33);
     await append(log, sent);
-    expect(await log.offsetForTimestamp(NOW + 32)).toMatchObject({ offset: 32 });
+    expect(await log.offsetForTimestamp(NOW + 32, searcher)).toMatchObject({ offset: 32 });
     log.updateConfig({ ...log.config, compressionType: 'lz4' });
     await expect(append(log, sent)).rejects.toMatchObject(refusal);
   });
@@ -104,7 +104,7 @@ describe('samsa.max.decompressed.batch.bytes', () => {
 
 describe('an excerpt of a compressed batch', () => {
   const read = async (sent: Buffer, fromOffset: number, maxRecords: number, maxBytes = KIB * KIB) => {
-    const excerpt = excerptsBy(new WatchedExecutor());
+    const excerpt = excerptsBy(new WatchedExecutor())(searcher);
     const made = new BatchView(await excerpt(sent, { fromOffset, maxRecords, maxBytes }));
     return { offsets: [...records(made)].map(({ offset }) => offset), nextOffset: made.nextOffset };
   };

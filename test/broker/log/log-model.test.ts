@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
-import { append, type Bench, NOW, openLog, readAll } from './fixture.ts';
+import { append, type Bench, NOW, openLog, readAll, searcher } from './fixture.ts';
 
 /** A naive model of a log: a list of batches. */
 class Model {
@@ -89,7 +89,7 @@ async function compare(log: Log, model: Model, probe: number): Promise<void> {
   expect(await readAll(log, from, 'highWatermark')).toEqual(model.below(model.highWatermark, from));
   const time = NOW + Math.round(probe * 110 - 55);
   const found = model.records().find((record) => record.time >= time);
-  expect((await log.offsetForTimestamp(time))?.offset).toBe(found?.offset);
+  expect((await log.offsetForTimestamp(time, searcher))?.offset).toBe(found?.offset);
 }
 
 describe('a log', () => {

@@ -14,7 +14,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { NOW } from './fixture.ts';
+import { NOW, searcher } from './fixture.ts';
 
 const DIRS = ['/data-a', '/data-b'];
 const KEYS = 6;
@@ -340,7 +340,7 @@ export class History {
       const log = this.#logs!.get(tp)!;
       const found = await stored(log);
       const somewhere = [...found.keys()][Math.floor(found.size / 2)] ?? log.logStartOffset;
-      const at = [await log.offsetForTimestamp(NOW + 5000), epochEnds(log)];
+      const at = [await log.offsetForTimestamp(NOW + 5000, searcher), epochEnds(log)];
       seen.push(
         [tp.topic, log.logStartOffset, log.logEndOffset, ...found],
         [...(await stored(log, somewhere)).keys()][0],

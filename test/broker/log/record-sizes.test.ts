@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import { compact } from './compaction/fixture.ts';
-import { append, NOW, openLog } from './fixture.ts';
+import { append, NOW, openLog, searcher } from './fixture.ts';
 
 /** A batch of two records whose sizes are 19 and 118 bytes, excluding the length prefix. */
 function withLarge(options: BatchOptions = { compression: 'gzip' }): Buffer {
@@ -45,7 +45,11 @@ describe('a record above max.decompressed.message.bytes', () => {
     log.updateConfig({ ...config, segmentBytes: 1 });
     await log.appendAsFollower(buildBatch([], { baseOffset: 2, lastOffsetDelta: 0 }));
     log.updateHighWatermark(log.logEndOffset);
-    const uses = [() => log.offsetForTimestamp(NOW), () => log.offsetOfMaxTimestamp(), () => compact(log, clock, {})];
+    const uses = [
+      () => log.offsetForTimestamp(NOW, searcher),
+      () => log.offsetOfMaxTimestamp(searcher),
+      () => compact(log, clock, {}),
+    ];
     log.updateConfig({ ...config, maxDecompressedMessageBytes: 117 });
     for (const use of uses) await expect(use()).rejects.toMatchObject(tooLarge);
     log.updateConfig(config);

@@ -12,7 +12,7 @@ import { TailBudget } from '../../../src/broker/log/tail-cache.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, DIRECTORY, NOW, openLog, readAll, TOPIC_ID } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, TOPIC_ID } from './fixture.ts';
 
 const BATCHES = 1500;
 /** With one index entry per batch, 600 batches produce a 4,800-byte index, which is larger than a page. */
@@ -70,7 +70,7 @@ describe.each([
     for (const offset of [0, 599, 600, 1199, 1200, 1499, 7, 1300, 888]) {
       const [first] = await readAll(log, offset);
       expect(first).toEqual([offset, String(offset).padStart(4, '0')]);
-      expect(await log.offsetForTimestamp(NOW + offset)).toMatchObject({ offset, timestamp: NOW + offset });
+      expect(await log.offsetForTimestamp(NOW + offset, searcher)).toMatchObject({ offset, timestamp: NOW + offset });
       expect(cache.size).toBeLessThanOrEqual(1);
     }
     const readers = Array.from({ length: 20 }, (_, i) => readAll(log, (i * 379) % BATCHES));
@@ -131,8 +131,8 @@ it('a damaged index is rebuilt from the log', async () => {
   await fs.writeFile(`${directory}/00000000000000000000.index`, Buffer.alloc(8000));
   await fs.remove(`${directory}/00000000000000000600.timeindex`);
   const again = await open({ wasCleanlyClosed: true });
-  expect(await again.offsetForTimestamp(NOW + 500)).toMatchObject({ offset: 500 });
-  expect(await again.offsetForTimestamp(NOW + 700)).toMatchObject({ offset: 700 });
+  expect(await again.offsetForTimestamp(NOW + 500, searcher)).toMatchObject({ offset: 500 });
+  expect(await again.offsetForTimestamp(NOW + 700, searcher)).toMatchObject({ offset: 700 });
   await again.close();
 });
 
@@ -143,7 +143,7 @@ it("a rebuilt time index contains the segment's highest timestamp, even if that 
   await fs.remove(`${DIRECTORY}/00000000000000000000.timeindex`);
   const again = await reopen({ wasCleanlyClosed: true });
   again.updateHighWatermark(4);
-  expect(await again.offsetForTimestamp(NOW + 40)).toMatchObject({ offset: 1, timestamp: NOW + 50 });
+  expect(await again.offsetForTimestamp(NOW + 40, searcher)).toMatchObject({ offset: 1, timestamp: NOW + 50 });
 });
 
 it('the index cache evicts the least recently used indexes when it exceeds its heap limit', () => {

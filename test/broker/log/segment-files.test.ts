@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogOptions } from '../../../src/broker/log/log.ts';
 import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
-import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, values } from './fixture.ts';
 
 /**
  * A file system that can block whole-file writes to matching file names, and records the writes that were allowed to
@@ -133,7 +133,7 @@ describe('index files', () => {
     await again.flush();
     await settle();
     expect(fs.written.filter((name) => name.startsWith(FIRST) && name.endsWith('index'))).toEqual([]);
-    expect(await again.offsetForTimestamp(NOW)).toMatchObject({ offset: 0 });
+    expect(await again.offsetForTimestamp(NOW, searcher)).toMatchObject({ offset: 0 });
     await again.close();
   });
 
@@ -165,7 +165,7 @@ describe('index files', () => {
     mend();
     await fs.writeFile(`${DIRECTORY}/${FIRST}.timeindex`, '');
     const again = await reopen({ recoveryPoint: 6 });
-    expect(await again.offsetForTimestamp(NOW)).toMatchObject({ offset: 0 });
+    expect(await again.offsetForTimestamp(NOW, searcher)).toMatchObject({ offset: 0 });
     await again.close();
   });
 });
@@ -178,8 +178,8 @@ describe('a closed log', () => {
     await log.close();
     const again = await reopen({ wasCleanlyClosed: true, openFiles });
     await again.close();
-    await expect(again.offsetForTimestamp(NOW)).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
-    await expect(again.offsetOfMaxTimestamp()).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
+    await expect(again.offsetForTimestamp(NOW, searcher)).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
+    await expect(again.offsetOfMaxTimestamp(searcher)).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
     expect(openFiles.count).toBe(0);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { append, batch, NOW, openLog, values } from './fixture.ts';
+import { append, batch, NOW, openLog, searcher, values } from './fixture.ts';
 
 /** Creates a log with one single-record batch for each given timestamp, and three batches per segment. */
 async function withTimes(times: readonly number[]) {
@@ -33,7 +33,7 @@ describe('offsetForTimestamp', () => {
           log = await reopen({ wasCleanlyClosed: true, logStartOffset: from });
         }
         for (let time = -1; time <= 100; time++) {
-          const found = await log.offsetForTimestamp(NOW + time);
+          const found = await log.offsetForTimestamp(NOW + time, searcher);
           expect(found?.offset, `time ${time} from ${from}`).toBe(first(times, from, time));
         }
       }
@@ -43,8 +43,8 @@ describe('offsetForTimestamp', () => {
   it('searches inside batches, and returns the record’s timestamp and leader epoch', async () => {
     const { log } = await openLog();
     await append(log, batch(['a', 'b', 'c']), 'client', 6);
-    expect(await log.offsetForTimestamp(NOW + 1)).toEqual({ offset: 1, timestamp: NOW + 1, leaderEpoch: 6 });
-    expect(await log.offsetForTimestamp(NOW + 3)).toBeNull();
+    expect(await log.offsetForTimestamp(NOW + 1, searcher)).toEqual({ offset: 1, timestamp: NOW + 1, leaderEpoch: 6 });
+    expect(await log.offsetForTimestamp(NOW + 3, searcher)).toBeNull();
   });
 });
 
@@ -69,27 +69,27 @@ describe('timestamps in nanoseconds', () => {
       log = await reopen({ wasCleanlyClosed: true });
     }
     for (const [offset, timestamp] of times.entries()) {
-      expect(await log.offsetForTimestamp(timestamp)).toMatchObject({ offset, timestamp });
+      expect(await log.offsetForTimestamp(timestamp, searcher)).toMatchObject({ offset, timestamp });
     }
-    expect(await log.offsetForTimestamp(times.at(-1)! + 1n)).toMatchObject({ offset: 6, timestamp: LONGEST });
-    expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 6, timestamp: LONGEST });
+    expect(await log.offsetForTimestamp(times.at(-1)! + 1n, searcher)).toMatchObject({ offset: 6, timestamp: LONGEST });
+    expect(await log.offsetOfMaxTimestamp(searcher)).toMatchObject({ offset: 6, timestamp: LONGEST });
   });
 });
 
 describe('offsetOfMaxTimestamp', () => {
   it('returns the first record with the highest timestamp', async () => {
     const { log } = await withTimes([50, 10, 20, 5, 90, 30, 90, 85]);
-    expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestamp: NOW + 90 });
+    expect(await log.offsetOfMaxTimestamp(searcher)).toMatchObject({ offset: 4, timestamp: NOW + 90 });
   });
 
   it('returns the first record if no record has a timestamp', async () => {
     const { log } = await openLog();
     for (let at = 0; at < 2; at++) await append(log, buildBatch([{ timestamp: -1, key: null, value: null }]));
-    expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 0, timestamp: -1 });
+    expect(await log.offsetOfMaxTimestamp(searcher)).toMatchObject({ offset: 0, timestamp: -1 });
   });
 
   it('returns null for an empty log', async () => {
     const { log } = await openLog();
-    expect(await log.offsetOfMaxTimestamp()).toBeNull();
+    expect(await log.offsetOfMaxTimestamp(searcher)).toBeNull();
   });
 });

@@ -4,7 +4,7 @@ import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/record
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { buildLegacy } from '../../support/legacy-messages.ts';
-import { append, batch, marker, NOW, openLog, produced } from './fixture.ts';
+import { append, batch, marker, NOW, openLog, produced, searcher } from './fixture.ts';
 
 const COUNT_AT = 57;
 const GZIP = 1;
@@ -110,8 +110,8 @@ describe('a leader rejects', () => {
     const { log: unbounded } = await openLog({ messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY });
     for (const each of [unbounded]) {
       await append(each, buildBatch([{ timestamp: Number(exactTimestamp), exactTimestamp, key: null, value: null }]));
-      expect((await each.offsetOfMaxTimestamp())?.offset).toBe(0);
-      expect((await each.offsetForTimestamp(NOW))?.offset).toBe(0);
+      expect((await each.offsetOfMaxTimestamp(searcher))?.offset).toBe(0);
+      expect((await each.offsetForTimestamp(NOW, searcher))?.offset).toBe(0);
     }
     await log.close();
   });
@@ -124,7 +124,7 @@ describe('a leader corrects', () => {
       const sent = batch(['a', 'b', 'c'], { compression });
       new BatchView(sent).setMaxTimestamp('CreateTime', wrong);
       await append(log, sent);
-      expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 2, timestamp: NOW + 2 });
+      expect(await log.offsetOfMaxTimestamp(searcher)).toMatchObject({ offset: 2, timestamp: NOW + 2 });
       expect((await storedBatches(log))[0]!.isValid()).toBe(true);
     }
   });

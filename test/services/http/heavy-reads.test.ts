@@ -147,7 +147,10 @@ test('a read decodes only one chunk of records per event loop turn', async () =>
       super.nextTurn(run);
     }
   })();
-  const excerpt = excerptsBy(new InlineExecutor({ clock: new SystemClock() }));
+  const excerpt = excerptsBy(new InlineExecutor({ clock: new SystemClock() }))({
+    client: 'test',
+    signal: new AbortController().signal,
+  });
   const unpacker = new Unpacker({ excerpt, scheduler: new Scheduler(clock) }, 2 ** 30);
   const wanted = { fromOffset: 0, maxRecords: 2 ** 30, maxBytes: 2 ** 30 };
   const read = async (stored: Buffer) => {

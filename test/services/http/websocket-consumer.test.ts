@@ -4,6 +4,7 @@ import type { WebSocket } from 'ws';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import type { HttpContext } from '../../../src/services/http/context.ts';
 import { MessagePools } from '../../../src/services/http/message-memory.ts';
 import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
@@ -69,6 +70,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
     } as HttpContext,
     memory: new MessagePools(0, new SystemClock()).open('t'),
     signal: new AbortController().signal,
+    executor: { runForClient: async (job, input) => runToEnd(job.run(input)) },
     keep: async () => true,
   });
   consumer.assign(reader as unknown as TopicReader);

@@ -131,14 +131,10 @@ export class Preparation {
     }
     this.#job = new AbortController();
     const { signal } = this.#job;
-    this.done = runElsewhere(
-      preparation,
-      input,
-      executor,
-      input.config.maxDecompressedBatchBytes,
+    this.done = runElsewhere(preparation, input, executor, input.config.maxDecompressedBatchBytes, {
+      client: sender?.client ?? '',
       signal,
-      sender?.client,
-    )
+    })
       .then(keep, (error) => {
         if (!signal.aborted) this.#failure = failureOf(error, input.name);
       })

@@ -42,6 +42,12 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
   }
 }
 
+/** Who asked for a job, and the signal that is aborted once nobody needs the result. See `RunOptions`. */
+export interface Requester {
+  readonly client: string;
+  readonly signal: AbortSignal;
+}
+
 export interface RunOptions {
   /**
    * The client on whose behalf the job runs. Queued jobs are scheduled round-robin by client, and jobs without a client
@@ -71,6 +77,11 @@ export interface Executor {
   asLargeJob?(work: () => Promise<void>): Promise<void>;
   /** Terminates all jobs and rejects new ones. */
   close(): Promise<void>;
+}
+
+/** An executor that runs all jobs in the turns of one client. */
+export interface ClientExecutor {
+  runForClient<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output>;
 }
 
 export type ExecutorErrorCode = 'EXECUTOR_CLOSED' | 'WORKER_DIED';

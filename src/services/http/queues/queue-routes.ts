@@ -98,6 +98,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request, reply) => {
       const reservedBytes = reserveMemory(request);
       const { format, ...options } = request.query;
+      const executor = context.executorOf(request);
       const page = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
       const memory = context.admitted(request);
       memory.shrink(reservedBytes);
@@ -112,7 +113,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       const next = letters.length < page.letters.length ? letters.at(-1)!.id : page.next;
       const body = await listAsJson(
         letters,
-        ({ message, ...before }) => converted(messageText, { before, message, format }, context.executor),
+        ({ message, ...before }) => converted(messageText, { before, message, format }, executor),
         context.scheduler,
         { before: `{"next":${JSON.stringify(next)},"deadLetters":`, after: '}' },
       );

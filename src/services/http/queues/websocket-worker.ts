@@ -7,6 +7,7 @@ import { MAX_ERROR_LENGTH } from '../../../../protocol/dead-letters.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
+import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import { ACKNOWLEDGEMENT_BYTES, type MessageMemory, NoMemory } from '../message-memory.ts';
@@ -47,7 +48,8 @@ const readFrame = frameReader<WorkerFrame>({
   ],
 });
 
-export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
+export interface WebSocketWorkerOptions extends Pick<HttpContext, 'scheduler'> {
+  readonly executor: ClientExecutor;
   /** The worker's WebSocket. The caller must pause it before passing it in. */
   readonly socket: WebSocket;
   readonly client: LocalClient;

@@ -36,7 +36,7 @@ type Results = FromSchema<typeof receiptResults>;
 type Result = Results['results'][number];
 
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { clock, config, executor, origins, scheduler, stopping } = context;
+  const { clock, config, origins, scheduler, stopping } = context;
   const consumers = new SharedConsumers(clock);
   const receipts = new Receipts(config.nodeId);
   context.onReset(() => consumers.closeAll(true));
@@ -96,6 +96,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request, reply) => {
       const { topic, max, wait: waitMs, format } = request.query;
       const client = context.clientOf(request);
+      const executor = context.executorOf(request);
       const signal = abortSignalOf(reply.raw, stopping);
       const subscription = await subscriptionOf(client, request.params.queue, topic);
       stopping.throwIfAborted();
@@ -180,7 +181,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         consumers,
         holder: context.poolClientOf(request),
         format,
-        executor,
+        executor: context.executorOf(request),
         scheduler,
         nodeId: config.nodeId,
         memory: context.newMemoryOf(request),

@@ -26,7 +26,8 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
     }),
     async (request, reply) => {
       const { partition, max: maxMessages, wait: maxWaitMs, format, search: text } = request.query;
-      const { clock, scheduler, executor, stopping: signal } = context;
+      const { clock, scheduler, stopping: signal } = context;
+      const executor = context.executorOf(request);
       const memory = context.admitted(request);
       const ports = { client: context.clientOf(request), clock, slices: scheduler.slices(), memory };
       const opened = await openReader(request.query, ports);

@@ -96,6 +96,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       const { offset, key, format } = request.query;
       const login = context.loginOf(request);
       const from = request.headers['last-event-id'] || offset;
+      const executor = context.executorOf(request);
       const ports = { client: context.clientOf(request), clock };
       const reader = await TopicReader.open(ports, request.params.name, from, request.query);
       const source = request.query.decode ? decoding(reader, request, context) : reader;
@@ -119,7 +120,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       const wantedKey = key === undefined ? undefined : Buffer.from(key);
       const textOf = (message: ConsumedMessage) =>
         wantedKey === undefined || message.key?.equals(wantedKey)
-          ? converted(messageText, { message, format }, context.executor)
+          ? converted(messageText, { message, format }, executor)
           : null;
       refuseTooMany(reader);
       // Do the first read before sending the headers, so that a failure can still be returned as a normal error

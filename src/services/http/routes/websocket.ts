@@ -70,6 +70,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       const options = {
         socket,
         format: query.format ?? 'text',
+        executor: context.executorOf(request),
         context,
         memory,
         signal: abortSignalOf(socket, stopping),

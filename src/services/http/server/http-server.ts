@@ -128,7 +128,6 @@ export class HttpServer {
       config,
       clock,
       scheduler: broker.scheduler,
-      executor: broker.executor,
       sandbox: broker.sandbox,
       logger,
       origins: new Origins(config),
@@ -137,6 +136,10 @@ export class HttpServer {
       open: metrics.open,
       loginOf: (request) => authentication.loginOf(request),
       poolClientOf,
+      executorOf(request) {
+        const client = poolClientOf(request);
+        return { runForClient: (job, input) => broker.executor.run(job, input, { client }) };
+      },
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
       newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
       outliving(request, serve) {

@@ -1,5 +1,6 @@
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import type { MessageMemory } from '../message-memory.ts';
@@ -27,6 +28,7 @@ export interface ConsumerOptions {
   /** Whether the client acknowledges messages. */
   readonly acknowledges: boolean;
   readonly context: HttpContext;
+  readonly executor: ClientExecutor;
   /** Each message is charged until it has been sent and, if the client acknowledges messages, acknowledged. */
   readonly memory: MessageMemory;
   /** Aborted when the client disconnects or the server stops. */
@@ -188,8 +190,8 @@ export class WebSocketConsumer {
 
   /** Encodes the deliveries as frames. Rejects if a message cannot be encoded. */
   #framesOf(deliveries: readonly Delivery[]): Promise<string[]> {
-    const { format, context } = this.#options;
-    return mapInSlices(deliveries, (each) => messageFrame(each, format, context.executor), context.scheduler);
+    const { format, context, executor } = this.#options;
+    return mapInSlices(deliveries, (each) => messageFrame(each, format, executor), context.scheduler);
   }
 
   /** Resolves once all frames have been written to the socket. */

@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../../client/messages.ts';
-import type { Executor } from '../../../common/platform/workers/executor.ts';
+import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import { isJsonValue, type ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
@@ -100,7 +100,7 @@ export function resultFrame(id: ProducerFrame['id'], result: ProduceOutcome | Er
 export function messageFrame(
   { message, redelivery }: Delivery,
   format: ValueFormat,
-  executor: Executor,
+  executor: ClientExecutor,
 ): string | Promise<string> {
   const before = { type: 'message', id: `${message.partition}:${message.offset}`, redelivery: redelivery || undefined };
   return converted(messageText, { before, message, format }, executor);

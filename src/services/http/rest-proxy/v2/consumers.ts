@@ -151,13 +151,14 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         maxBytes,
         signal: abortSignalOf(reply.raw, context.stopping),
       };
+      const executor = context.executorOf(request);
       const slices = context.scheduler.slices().begin();
       const records = await queued(
         request,
         instance.read(limits, async (message) => {
           if (slices.isOver) await slices.pause();
           if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
-          const { text, notJson } = await converted(recordText, { message, format }, context.executor);
+          const { text, notJson } = await converted(recordText, { message, format }, executor);
           if (text !== undefined) return text;
           const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;
           throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);

@@ -1,0 +1,34 @@
+/**
+ * Limits the searches by timestamp that each client runs at once. A request of a few bytes makes a search read a batch
+ * and keep it until a worker thread is free, so a search waits for its turn before it reads anything.
+ */
+import { setMaxListeners } from 'node:events';
+import { Lines } from '../../common/async/lines.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
+import type { Requester } from '../../common/platform/workers/executor.ts';
+
+/** Where a search reads. Each tier has its own turns, so that slow remote storage does not delay local searches. */
+export type Tier = 'local' | 'remote';
+
+/** The number of concurrent searches per client. Remote ones spend most of their time waiting for the network. */
+export const MAX_SEARCHES = { local: 4, remote: 16 } as const;
+
+export interface Searcher extends Requester {
+  /** Runs `search` in the client's turn. Rejects with the signal's reason if it is aborted first. */
+  inTurn<T>(tier: Tier, search: () => Promise<T>): Promise<T>;
+}
+
+export class TimeSearches {
+  readonly #lines = { local: new Lines(MAX_SEARCHES.local), remote: new Lines(MAX_SEARCHES.remote) };
+
+  /** Returns the searcher for one request. Only a few of its searches join the line at once, so others can get in. */
+  searcher({ client, signal }: Requester): Searcher {
+    const own = { local: new Semaphore(() => MAX_SEARCHES.local), remote: new Semaphore(() => MAX_SEARCHES.remote) };
+    setMaxListeners(0, signal);
+    return {
+      client,
+      signal,
+      inTurn: (tier, search) => own[tier].run(signal, () => this.#lines[tier].run(client, signal, search)),
+    };
+  }
+}

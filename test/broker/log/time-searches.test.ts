@@ -1,0 +1,48 @@
+import { expect, test, vi } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { MAX_SEARCHES, TimeSearches } from '../../../src/broker/log/time-searches.ts';
+import type { Executor, RunOptions } from '../../../src/common/platform/workers/executor.ts';
+import { append, NOW, openLog } from './fixture.ts';
+
+const never = new AbortController().signal;
+
+test('a client has only a few searches at the executor, which end when its signal is aborted', async () => {
+  const jobs: RunOptions[] = [];
+  const executor: Executor = {
+    run: (_job, _input, options = {}) =>
+      new Promise((_, reject) => {
+        jobs.push(options);
+        options.signal?.addEventListener('abort', () => reject(options.signal?.reason));
+      }),
+    close: async () => {},
+  };
+  const { log } = await openLog({ checkCompressedRecords: false }, { executor });
+  await append(log, buildBatch([{ timestamp: NOW, key: null, value: Buffer.alloc(1e6) }], { compression: 'gzip' }));
+  const searches = new TimeSearches();
+  const closed = new AbortController();
+  const search = (client: string, at: number) => {
+    const searcher = searches.searcher({ client, signal: closed.signal });
+    return at % 2 === 0 ? log.offsetForTimestamp(NOW, searcher) : log.offsetOfMaxTimestamp(searcher);
+  };
+  const all = Promise.allSettled([...Array.from({ length: 50 }, (_, at) => search('a', at)), search('b', 0)]);
+  await vi.waitUntil(() => jobs.length > MAX_SEARCHES.local);
+  closed.abort('closed');
+  expect(await all).toEqual(Array(51).fill({ status: 'rejected', reason: 'closed' }));
+  expect(jobs.map(({ client }) => client).sort()).toEqual([...Array(MAX_SEARCHES.local).fill('a'), 'b']);
+});
+
+test("a request with 10,000 searches does not hold up its client's next one", async () => {
+  const searches = new TimeSearches();
+  const [large, small] = [0, 1].map(() => searches.searcher({ client: 'a', signal: never }));
+  let done = 0;
+  const all = Promise.all(Array.from({ length: 10_000 }, () => large!.inTurn('local', async () => done++)));
+  expect(await small!.inTurn('local', async () => done)).toBeLessThan(20);
+  await all;
+  expect(done).toBe(10_000);
+});
+
+test('remote searches that hang do not hold up local ones', async () => {
+  const searcher = new TimeSearches().searcher({ client: 'a', signal: never });
+  for (let at = 0; at < 2 * MAX_SEARCHES.remote; at++) void searcher.inTurn('remote', () => new Promise(() => {}));
+  expect(await searcher.inTurn('local', async () => 'found')).toBe('found');
+});
