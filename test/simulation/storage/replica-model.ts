@@ -60,6 +60,8 @@ export class ReplicaModel {
   mayHaveOldCopy = false;
   /** Damage that cost no records, as when it was below the log start offset, and so was never repaired. */
   readonly earlierDamage: DamagedRange[] = [];
+  /** The batches that the last check found to be removed by compaction. They do not hold back retention. */
+  readonly compactedAway = new Set<ModelBatch>();
   /** The batches that were truncated since the last append. */
   #truncated: ModelBatch[] = [];
   readonly #endedEpochs = new Set<number>();
@@ -152,6 +154,7 @@ export class ReplicaModel {
     const served = await this.#read(log, fail);
     const mostRemoved = Math.max(this.mostStart, this.mostLocalStart);
     let firstLost = log.damagedFrom;
+    this.compactedAway.clear();
     for (const batch of this.batches) {
       const { baseOffset, nextOffset } = batch;
       // An empty log may start inside a batch.
@@ -161,7 +164,8 @@ export class ReplicaModel {
         const isSilent = (log.damagedFrom ?? nextOffset) >= nextOffset && !this.#mayBeCompacted(batch);
         if (damaged.isReported && isSilent) fail(`silent loss: ${baseOffset} to ${nextOffset - 1}`);
         firstLost = Math.min(firstLost ?? baseOffset, baseOffset);
-      } else if (!this.#mayBeCompacted(batch)) fail(`lost batch: ${baseOffset} to ${nextOffset - 1}`);
+      } else if (this.#mayBeCompacted(batch)) this.compactedAway.add(batch);
+      else fail(`lost batch: ${baseOffset} to ${nextOffset - 1}`);
     }
     if (damaged?.isReported === true) await this.#checkCommitted(log, fail);
     if (damaged !== undefined) return firstLost;

@@ -501,7 +501,8 @@ class Replica extends World {
     await this.#append();
     await Promise.all([this.#cleanUp(this.#model.end), this.#isStalling ? this.#overtake() : undefined]);
     this.#isStalling = false;
-    log.updateConfig(this.#currentConfig);
+    // A move may have replaced the log, and passed the config on.
+    this.#log.updateConfig(this.#currentConfig);
     await this.#logs.checkpointOffsets();
   }
 
@@ -527,7 +528,8 @@ class Replica extends World {
       const retentionMs = this.time.now() - kept.timestamp + BATCH_INTERVAL_MS / 2;
       log.updateConfig({ ...this.#currentConfig, retentionMs, retentionBytes: -1 });
       await this.#cleanUp(model.end);
-      if (log.logStartOffset > kept.baseOffset) throw new Violation(`offset ${kept.baseOffset} expired too early`);
+      const isGone = log.logStartOffset > kept.baseOffset;
+      if (isGone && !model.compactedAway.has(kept)) throw new Violation(`offset ${kept.baseOffset} expired too early`);
     }
     log.updateConfig(this.#currentConfig);
   }
