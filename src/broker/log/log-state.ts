@@ -254,7 +254,9 @@ export class LogState {
       if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
       const isFlushed = (all[at + 1]?.baseOffset ?? sealedAt) <= this.#recoveryPoint;
       const listed = [segment.baseOffset, isFlushed ? segment.sizeInBytes : 0] as const;
-      return [segment.transactionChecksum === undefined ? listed : [...listed, segment.transactionChecksum]];
+      // Startup may trust the indexes of a flushed segment, so it needs the checksum even if they are not written yet.
+      const checksum = segment.isActive && !isFlushed ? undefined : segment.transactionChecksum;
+      return [checksum === undefined ? listed : [...listed, checksum]];
     });
     const first = this.#config.tiering === null ? undefined : all.find((segment) => !this.#unlisted.has(segment));
     return {
@@ -279,8 +281,8 @@ export class LogState {
     if (this.#manifest === undefined) return undefined;
     const isPlain =
       this.#segments.size === 1 && this.localStartOffset === 0 && (!this.#mayHaveGaps || this.#logEndOffset === 0);
-    if (isPlain && this.#active.transactionChecksum === undefined && this.#manifest.facts === undefined)
-      return undefined;
+    const hasChecksum = !this.#active.isActive && this.#active.transactionChecksum !== undefined;
+    if (isPlain && !hasChecksum && this.#manifest.facts === undefined) return undefined;
     const facts = this.#facts();
     return this.#manifest.has(facts) ? undefined : facts;
   }

@@ -217,6 +217,26 @@ describe('an aborted transaction', () => {
     expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
   });
 
+  it('stays aborted if its index is lost after a crash that followed a roll', async () => {
+    const { fs, open } = await aborted(1000);
+    const log = (await open()).get(ORDERS)!;
+    log.updateConfig({ ...log.config, segmentBytes: 100 });
+    log.allowGaps();
+    // The roll lists the segment as flushed, and never gets to save the manifest again.
+    let mend = (): void => {};
+    fs.onOperation = (_, path) => {
+      if (path !== segment(3)) return;
+      fs.onOperation = undefined;
+      mend = fs.inject({ operation: 'write', path: /manifest/, code: 'EIO' });
+    };
+    await append(log, batch(['c'])).catch(() => {});
+    await log.abandon();
+    mend();
+    fs.kill();
+    await fs.remove(index(0));
+    expect(await abortsIn(await open())).toEqual([{ producerId: 7, firstOffset: 0 }]);
+  });
+
   it('does not hang if its marker is lost in a power failure after its records were deleted', async () => {
     const { fs, open } = await aborted(100);
     const logs = await open();

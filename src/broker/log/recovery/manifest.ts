@@ -27,7 +27,7 @@ export interface LogFacts extends LocalStartFacts {
   readonly mayHaveGaps: boolean;
   /**
    * The segments that have records. `flushedBytes` is 0 until a segment is sealed and flushed. The checksum of the
-   * `.txnindex` is added once that file has been written with entries.
+   * `.txnindex` is added when the segment is sealed, if it has entries. The file may be written later.
    */
   readonly segments: readonly (readonly [baseOffset: number, flushedBytes: number, transactionChecksum?: number])[];
 }

@@ -71,9 +71,10 @@ export class SegmentIndex {
     return this.#active?.transactions.count ?? this.#transactions?.count ?? this.#storedAbortedCount;
   }
 
-  /** The checksum of the `.txnindex` file; undefined if it has no entries, or may be out of date. */
+  /** The checksum that the `.txnindex` file has once it is up to date; undefined if it has no entries. */
   get transactionChecksum(): number | undefined {
-    return this.isActive || this.#unwritten !== undefined ? undefined : this.#storedChecksum;
+    const inMemory = this.#active ?? this.#unwritten;
+    return inMemory === undefined ? this.#storedChecksum : inMemory.transactions.checksum;
   }
 
   /** Remembers the size and checksum of the `.txnindex` that was found at startup, without keeping it in memory. */
