@@ -9,9 +9,11 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import { IntegerSet } from '../../common/collections/safe-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { decodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { formatEpochs, parseEpochs } from './directories/checkpoint-file.ts';
+import { isOutOfSpace } from './directories/disk-space.ts';
 import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
 import { isLogFile } from './directories/log-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
@@ -255,6 +257,7 @@ class LogLoader {
     if (await this.#disproves(facts)) return this.#manifest?.discard(this.#names);
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     await this.#completeLocalRetention(facts);
+    await this.#restoreFirstSnapshot(facts);
     // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
@@ -292,6 +295,26 @@ class LogLoader {
       this.#logger.info({ path: segment.path('.log') }, 'removing an expired local segment that a crash has left');
       this.#segments.delete(segment.baseOffset);
       await segment.remove();
+    }
+  }
+
+  /**
+   * Replaces a lost or unreadable producer snapshot at the local start with the manifest's copy of its open
+   * transactions. No local batch shows them, so the manifest would otherwise remain their only record.
+   */
+  async #restoreFirstSnapshot({ localStartOffset: offset, openTransactions }: LogFacts): Promise<void> {
+    if (offset === undefined || openTransactions === undefined || offset !== this.#segments.first()?.[0]) return;
+    const { fs, directory } = this.#storage;
+    const path = `${directory}/${segmentFileName(offset, '.snapshot')}`;
+    const bytes = fs.startup.readFile(path);
+    if (bytes !== null && decodeProducerSnapshot(bytes, () => false) !== undefined) return;
+    this.#logger.warn({ path }, 'a producer snapshot is missing or unreadable; restoring its open transactions');
+    try {
+      await fs.replaceFile(path, Buffer.from(openTransactions, 'base64'));
+      this.#snapshots.add(offset);
+    } catch (error) {
+      // The log loads without it, and the next startup tries again.
+      if (!isOutOfSpace(error)) throw error;
     }
   }
 

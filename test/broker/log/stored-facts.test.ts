@@ -322,8 +322,10 @@ describe('an open transaction', () => {
     expect((await open()).get(ORDERS)).toMatchObject({ damagedFrom: 6, logEndOffset: 9 });
   });
 
-  it('whose records are only in remote storage stays aborted if the producer snapshot is lost', async () => {
-    const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: 1, copyLagMs: 0, copyLagBytes: 0 };
+  const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: 1, copyLagMs: 0, copyLagBytes: 0 };
+
+  /** Kills a log whose first local batch, at offset 7, aborts a transaction. */
+  async function begunInRemoteStorage() {
     const { fs, logs, log, open } = await threeSegments();
     log.updateConfig({ ...log.config, segmentBytes: 100, tiering });
     await begin(log);
@@ -336,6 +338,23 @@ describe('an open transaction', () => {
     await logs.cleanup();
     expect(log.localStartOffset).toBe(7);
     fs.kill();
+    return { fs, open };
+  }
+
+  it.each(['lost', 'torn'])(
+    'in remote storage stays aborted if the snapshot is %s, and later the manifest',
+    async (fault) => {
+      const { fs, open } = await begunInRemoteStorage();
+      await (fault === 'lost' ? fs.remove(snapshot) : fs.writeFile(snapshot, 'torn'));
+      await (await open({ tiering })).close();
+      for (const path of ['/a/orders-0/.samsa-manifest', segment(7).replace('.log', '.index')]) await fs.remove(path);
+      const { tiered } = (await open({ tiering })).get(ORDERS)!;
+      expect(await tiered.abortedBetween(6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
+    },
+  );
+
+  it('whose records are only in remote storage stays aborted if the producer snapshot is lost', async () => {
+    const { fs, open } = await begunInRemoteStorage();
     await fs.remove(snapshot);
     const { tiered } = (await open({ tiering })).get(ORDERS)!;
     expect(await tiered.abortedBetween(6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
