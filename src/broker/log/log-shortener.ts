@@ -219,9 +219,9 @@ export class LogShortener {
    * completes.
    */
   get logStartCheckpoint(): number | undefined {
-    const { config, logStartOffset, segments } = this.#log;
+    const { config, logStartOffset, segments, isRemovingSegments } = this.#log;
     const start = Math.min(logStartOffset, this.#nextStart);
-    return config.tiering !== null || start > segments.first()![0] ? start : undefined;
+    return config.tiering !== null || isRemovingSegments || start > segments.first()![0] ? start : undefined;
   }
 
   /** Advances the log start offset to `offset`, which must not exceed the high watermark. */

@@ -71,6 +71,7 @@ export class LogState {
   readonly #removals = new Set<{ cancel(): void }>();
   /** Segments removed from the log whose files are not deleted yet. */
   readonly #doomed = new Set<Segment>();
+  #isRemovingSegments = false;
   /** Sealed segments whose index files are not durable yet, oldest first. */
   readonly #sealing = new Set<Segment>();
   /** The last write of a large producer snapshot. The next roll waits for it, so that their buffers cannot pile up. */
@@ -378,9 +379,8 @@ export class LogState {
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
     const removed = [...this.#segments.values(offset + 1)].reverse();
-    await this.removeSegments(removed);
     // If they came back after the last segment has been cut, a compacted log would accept the gap before them.
-    if (removed.length > 0) await this.storage.fs.syncDirectory(this.storage.directory);
+    if (removed.length > 0) await this.removeSegments(removed);
     this.#active = this.#segments.last()![1];
     await this.activate();
   }
@@ -502,10 +502,19 @@ export class LogState {
    * Removes segments from the log immediately, but deletes their files only after `file.delete.delay.ms`, because
    * readers may still be using them. The files are renamed in the given order, so start at an end of the log: if a
    * crash left a gap between segments, recovery would truncate the log there. The manifest must not list them.
+   * Resolves once the removal is durable.
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) this.#segments.delete(segment.baseOffset);
+    this.#isRemovingSegments = true;
     await this.#deleteLater(segments);
+    await this.storage.fs.syncDirectory(this.storage.directory);
+    this.#isRemovingSegments = false;
+  }
+
+  /** Whether a crash could bring back segments that the log no longer has. */
+  get isRemovingSegments(): boolean {
+    return this.#isRemovingSegments;
   }
 
   async #deleteLater(segments: readonly Segment[]): Promise<void> {

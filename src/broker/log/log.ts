@@ -155,7 +155,7 @@ export class Log {
 
   /**
    * The log start offset to checkpoint. Undefined if the log is not tiered and starts at the base offset of its first
-   * segment.
+   * segment, unless a crash could bring back an earlier one.
    */
   get logStartCheckpoint(): number | undefined {
     return this.#shortener.logStartCheckpoint;

@@ -13,6 +13,7 @@ import { type LogFault, remedyFor } from '../../../src/broker/log/recovery/decis
 import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { compact } from './compaction/fixture.ts';
 import { append, batch, marker, NOW, produced, readAll, TOPIC_ID, values } from './fixture.ts';
@@ -22,9 +23,12 @@ const SIZE = batch(['v0']).length;
 const CONSUMER = { maxBytes: 1000, minOneMessage: true, isolation: 'highWatermark' } as const;
 const segment = (offset: number): string => `/a/orders-0/${String(offset).padStart(20, '0')}.log`;
 
+/** Makes a power failure undo every unflushed change to a directory. */
+const UNLUCKY: Random = { ...seededRandom(1), float: () => 0 };
+
 /** Creates a log with the offsets 0 to 5, two per segment. */
-async function threeSegments(more: Partial<LogManagerOptions> = {}) {
-  const fs = new MemoryFileSystem({ tracksDurability: true });
+async function threeSegments(more: Partial<LogManagerOptions> = {}, random = seededRandom(1)) {
+  const fs = new MemoryFileSystem({ tracksDurability: true, random });
   const clock = new SimulatedClock(NOW);
   const open = (config: Partial<LogConfig> = {}) =>
     LogManager.open({
@@ -132,6 +136,56 @@ describe('a lost segment', () => {
     free();
     const recovered = (await open()).get(ORDERS)!;
     expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([2, undefined]);
+  });
+});
+
+/** Kills the process at its next flush of the partition directory that follows an operation on a matching path. */
+function killBeforeFlush(fs: MemoryFileSystem, changed: RegExp, run: () => Promise<unknown>): Promise<void> {
+  const syncDirectory = fs.syncDirectory;
+  return new Promise<void>((resolve) => {
+    fs.onOperation = (_, path) => {
+      if (changed.test(path)) fs.syncDirectory = () => new Promise(() => resolve());
+    };
+    void run().then(() => resolve());
+  }).then(() => {
+    Object.assign(fs, { syncDirectory, onOperation: undefined });
+    fs.kill();
+  });
+}
+
+describe('records that retention has deleted', () => {
+  async function expiring() {
+    const { fs, logs, open } = await threeSegments({}, UNLUCKY);
+    await logs.close();
+    return { fs, open, logs: await open({ retentionBytes: SIZE * 2 }) };
+  }
+
+  async function startWithoutManifest({ fs, open }: Awaited<ReturnType<typeof expiring>>): Promise<number> {
+    fs.crash();
+    await fs.remove('/a/orders-0/.samsa-manifest');
+    return (await open()).get(ORDERS)!.logStartOffset;
+  }
+
+  it('stay deleted without the manifest if a checkpoint overtakes the removal of their files', async () => {
+    const expired = await expiring();
+    const { fs, logs } = expired;
+    logs.get(ORDERS)!.updateHighWatermark(6);
+    const { rename } = fs;
+    await new Promise<void>((resolve) => {
+      fs.rename = (from, to) => (to.endsWith('.deleted') ? new Promise(() => resolve()) : rename.call(fs, from, to));
+      void logs.cleanup();
+    });
+    await logs.checkpointLogStarts();
+    expect(await startWithoutManifest(expired)).toBe(4);
+  });
+
+  it.each([false, true])('stay deleted without the manifest after a power failure (killed: %s)', async (isKilled) => {
+    const expired = await expiring();
+    const { fs, logs, open } = expired;
+    logs.get(ORDERS)!.updateHighWatermark(6);
+    await (isKilled ? killBeforeFlush(fs, /\.log/, () => logs.cleanup()) : logs.cleanup());
+    await (isKilled ? await open() : logs).checkpointLogStarts();
+    expect(await startWithoutManifest(expired)).toBe(4);
   });
 });
 

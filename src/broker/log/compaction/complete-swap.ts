@@ -31,6 +31,8 @@ export async function completeSwap(
   const remove = (name: string): Promise<void> => fs.remove(`${directory}/${name}`);
   const cleanedFrom = Math.min(...removed.filter((name) => name.endsWith('.cleaned')).map(offsetIn));
   const whole = swaps.filter((name) => offsetIn(name) < cleanedFrom);
+  // A killed broker may not have flushed the renames that left these files, and nothing else will show that.
+  await fs.syncDirectory(directory);
   // Remove the `.swap` files first. Without the `.cleaned` files beside them, an incomplete segment would look
   // complete.
   for (const name of swaps) if (!whole.includes(name)) await remove(name);
