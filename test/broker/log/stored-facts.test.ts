@@ -87,6 +87,19 @@ describe('a lost segment', () => {
     expect((await log.read(lost + 1, CONSUMER)).nextOffset).toBe(lost + 2);
   });
 
+  it('leaves no hole after a truncation, even if a kill and a power failure follow', async () => {
+    const { fs, logs, open } = await threeSegments({}, UNLUCKY);
+    await logs.close();
+    await fs.remove(segment(4));
+    await (await open()).close();
+    const log = (await open()).get(ORDERS)!;
+    expect(log.damagedFrom).toBe(4);
+    await killBeforeFlush(fs, /\.damaged/, () => log.truncateTo(4));
+    expect((await open()).get(ORDERS)!.damagedFrom).toBeUndefined();
+    fs.crash();
+    expect((await open()).get(ORDERS)!.damagedFrom).toBeUndefined();
+  });
+
   it('is noticed in a compacted log, whose gaps are otherwise legitimate', async () => {
     const { fs, logs, open } = await threeSegments();
     await logs.close();

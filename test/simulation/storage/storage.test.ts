@@ -40,7 +40,7 @@ it('three replicas lose nothing to crashes, failed flushes and lost segment file
   await runStorageCluster(1, 1);
 });
 
-it.each([1, 2, 5, 7, 20, 31, 93, 682683802, 682684531, 682681594, 682682599, 682683137, 682683811])(
+it.each([1, 2, 5, 7, 20, 31, 93, 682683802, 682684531, 682684252, 682681594, 682682599, 682683137, 682683811])(
   'a log keeps its promises through dozens of crashes in a row (seed %i)',
   async (seed) => {
     expect((await runReplica(seed)).faults['checked startups']).toBeGreaterThan(10);

@@ -6,7 +6,8 @@
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
-import { offsetOfKept } from '../directories/file-names.ts';
+import { codeOf } from '../../../common/platform/failure.ts';
+import { offsetOfKept, segmentFileName } from '../directories/file-names.ts';
 import type { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 import { copyDamaged } from './damage.ts';
@@ -93,8 +94,16 @@ export class Holes {
   async remove(removed: readonly Hole[]): Promise<void> {
     if (removed.length === 0) return;
     const { fs, directory } = this.#storage;
-    for (const { file } of removed) await fs.remove(`${directory}/${file}`);
+    // If the broker is killed before the flush, this file makes startup flush the directory.
+    const leftover = `${directory}/${segmentFileName(removed[0]!.from, '.log')}.tmp`;
+    for (const { file } of removed) {
+      await fs.rename(`${directory}/${file}`, leftover).catch((error: unknown) => {
+        // The operator may have deleted it.
+        if (codeOf(error) !== 'ENOENT') throw error;
+      });
+    }
     await fs.syncDirectory(directory);
+    await fs.remove(leftover);
     this.#all = this.#all.filter((hole) => !removed.includes(hole));
   }
 
