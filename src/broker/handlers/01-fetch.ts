@@ -7,6 +7,7 @@ import { batches } from '../../../protocol/records/batch.ts';
 import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { Isolation } from '../log/log.ts';
 import { closestReplica } from '../replication/closest-replica.ts';
 import { Fetch, type FetchReads } from '../replication/fetch.ts';
@@ -110,10 +111,16 @@ export const fetch = handler({
 });
 
 /**
- * Estimates the response size in bytes: the size of the records, plus an overhead for each partition that returns any.
+ * Estimates the response size in bytes: the size of the records and aborted transactions, plus an overhead for each
+ * partition that returns records.
  */
 function bytesOf(reads: readonly PartitionRead[]): number {
-  return reads.reduce((sum, { recordsBytes }) => sum + (recordsBytes === 0 ? 0 : recordsBytes + PARTITION_BYTES), 0);
+  let bytes = 0;
+  for (const { recordsBytes, data } of reads) {
+    if (recordsBytes > 0) bytes += recordsBytes + PARTITION_BYTES;
+    bytes += abortedCount(data) * ABORTED_WIRE_BYTES;
+  }
+  return bytes;
 }
 
 /**

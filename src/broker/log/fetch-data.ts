@@ -35,3 +35,12 @@ export interface ReadLimits {
    */
   readonly client?: string;
 }
+
+/** The size of an aborted transaction in a Fetch response. */
+export const ABORTED_WIRE_BYTES = 16;
+/** The estimated memory that a listed transaction takes until its response has been sent. */
+export const ABORTED_HEAP_BYTES = 100;
+
+export function abortedCount({ abortedTransactions }: Pick<FetchData, 'abortedTransactions'>): number {
+  return abortedTransactions?.length ?? 0;
+}

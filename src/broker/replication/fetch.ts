@@ -8,6 +8,7 @@ import { SyncPromise } from '../../common/async/sync-promise.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
+import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, Isolation } from '../log/log.ts';
 import type { FetchMemory } from './fetch-memory.ts';
 import { FetchWait, type Standing } from './fetch-wait.ts';
@@ -74,6 +75,12 @@ export type FetchReads = readonly PartitionRead[] | null;
  */
 const UNCOUNTED_BYTES = 1024;
 
+/**
+ * Kafka counts only records toward `maxBytes`. So that ordinary responses are the same as Kafka's, a response may list
+ * this many aborted transactions before they count too.
+ */
+const FREE_ABORTED = 1000;
+
 interface Progress {
   readonly reads: PartitionRead[];
   bytesLeft: number;
@@ -87,6 +94,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   readonly #ports: FetchPorts;
   /** Bytes charged to `fetchMemory` for records that were read but not yet sent. */
   #heldBytes = 0;
+  /** The number of aborted transactions listed for those records. */
+  #abortedCount = 0;
   /**
    * Whether some of the records are still in their files, from which they will be read in chunks as the response is
    * sent.
@@ -258,14 +267,18 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { fetchMemory, buffers } = this.#ports;
     fetchMemory.release(this.#options.client, this.#heldBytes);
     this.#heldBytes = 0;
+    this.#abortedCount = 0;
     this.#hasRegions = false;
     for (const records of this.#held) buffers.release(records);
     this.#held = [];
   }
 
-  #hold({ region, sizeInBytes, records }: FetchData): void {
+  #hold(data: FetchData): void {
+    const { region, sizeInBytes, records } = data;
     const { fetchMemory, buffers } = this.#ports;
-    const bytes = region === undefined ? sizeInBytes : this.#hasRegions ? 0 : PIECE_BYTES;
+    const recordsBytes = region === undefined ? sizeInBytes : this.#hasRegions ? 0 : PIECE_BYTES;
+    const bytes = recordsBytes + abortedCount(data) * ABORTED_HEAP_BYTES;
+    this.#abortedCount += abortedCount(data);
     this.#hasRegions ||= region !== undefined;
     fetchMemory.take(this.#options.client, bytes);
     this.#heldBytes += bytes;
@@ -295,7 +308,8 @@ export class Fetch extends SyncPromise<FetchReads> {
         reads.push(quiet);
         continue;
       }
-      const read = this.#readPartition(wanted, progress.bytesLeft, !progress.hasRecords);
+      const abortedBytes = Math.max(0, this.#abortedCount - FREE_ABORTED) * ABORTED_WIRE_BYTES;
+      const read = this.#readPartition(wanted, Math.max(0, progress.bytesLeft - abortedBytes), !progress.hasRecords);
       if (read instanceof Promise) {
         return read.then((late) => {
           addTo(progress, late);
@@ -458,7 +472,10 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /** Retains the records until the response is sent. */
-  #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
+  #took(standing: Standing, wanted: FetchPartition, found: FetchData, minOneMessage: boolean): PartitionRead {
+    // A read without records lists transactions too. No reader needs them, and no size limit would stop them.
+    const isNeedless = found.sizeInBytes === 0 && this.#abortedCount + abortedCount(found) > FREE_ABORTED;
+    const data = isNeedless ? { ...found, abortedTransactions: [] } : found;
     this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
     // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more

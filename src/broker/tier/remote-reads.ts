@@ -5,6 +5,7 @@
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { ABORTED_HEAP_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, ReadLimits } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
 import { cutBatches } from '../log/segments/batch-walk.ts';
@@ -149,7 +150,8 @@ export class RemoteReads {
       this.#running.release(client);
       Object.assign(read, outcome, { isRunning: false });
       if (this.#reads.get(key) !== read) return;
-      this.#hold(read, read.result?.sizeInBytes ?? 0);
+      const { result } = read;
+      this.#hold(read, result === undefined ? 0 : result.sizeInBytes + abortedCount(result) * ABORTED_HEAP_BYTES);
       if (read.isAhead && read.result === undefined) this.#drop(key);
       else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#expire(key, read));
       source.readEnded();

@@ -1,0 +1,65 @@
+/** The lists of aborted transactions in `read_committed` fetches. */
+import { describe, expect, it } from 'vitest';
+import { Fetch } from '../../../src/broker/replication/fetch.ts';
+import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
+import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
+import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
+import { marker, produced, TOPIC_ID } from '../log/fixture.ts';
+import { Replicas } from './replicas.ts';
+
+const OPEN = 100;
+
+/** Fetches one record that `OPEN` aborted transactions span, `repeats` times in one request. */
+async function fetchSpanned(repeats: number, maxBytes: number, memoryBytes = 1024 ** 3) {
+  const replicas = await Replicas.open(1);
+  const { leader } = replicas;
+  for (let id = 0; id < OPEN; id++) await leader.append(produced(id, 0, ['v'], { isTransactional: true }), 'client');
+  await replicas.append('plain');
+  for (let id = 0; id < OPEN; id++) await leader.append(marker('abort', id), 'coordinator');
+  const wanted = Array.from({ length: repeats }, () => ({
+    ...{ topic: 'orders', topicId: TOPIC_ID, partition: 0, fetchOffset: OPEN, maxBytes: 100 },
+    ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: 0 },
+  }));
+  const fetchMemory = new FetchMemory(memoryBytes);
+  const onSent: (() => void)[] = [];
+  const reads = await new Fetch(
+    wanted,
+    {
+      ...{ client: 'User:alice', maxWaitMs: 0, minBytes: 1, maxBytes, isolation: 'lastStable', mayStayInFile: false },
+      ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined, follower: undefined },
+      find: () => leader,
+    },
+    {
+      ...{ responseTurn: () => true, onDisconnect: () => () => {}, waitEnded: () => {}, hasRecords: false },
+      onResponseSent: (sent) => onSent.push(sent),
+    },
+    { parked: new ParkedRequests(replicas.clock), fetchMemory, buffers: new BufferPool() },
+  ).start();
+  const { heldBytes } = fetchMemory;
+  for (const sent of onSent) sent();
+  expect(fetchMemory.heldBytes).toBe(0);
+  const lengths = reads!.map(({ data }) => data.abortedTransactions!.length);
+  const sizes = reads!.map(({ recordsBytes }) => recordsBytes);
+  // Records never come without their list.
+  expect(lengths.filter((length, at) => sizes[at]! > 0 && length !== OPEN)).toEqual([]);
+  return { lengths, sizes, heldBytes, listed: lengths.reduce((sum, length) => sum + length) };
+}
+
+describe('aborted transactions', () => {
+  it('do not change an ordinary response', async () => {
+    const { lengths, sizes } = await fetchSpanned(3, 200);
+    expect(sizes.map((size) => size > 0)).toEqual([true, true, false]);
+    expect(lengths).toEqual([OPEN, OPEN, OPEN]);
+  });
+
+  it('count toward the size of a response', async () => {
+    const { listed } = await fetchSpanned(300, 32_000);
+    expect(listed).toBeLessThanOrEqual(1000 + 32_000 / 16 + OPEN);
+  });
+
+  it('count toward fetch memory', async () => {
+    const { listed, heldBytes } = await fetchSpanned(300, 1024 ** 2, 400_000);
+    expect(heldBytes).toBeGreaterThan(listed * 100);
+    expect(listed).toBeLessThanOrEqual(400_000 / 100 + OPEN);
+  });
+});
