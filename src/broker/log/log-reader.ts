@@ -7,6 +7,7 @@ import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
+import { AbortedList } from './aborted-list.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
@@ -14,7 +15,7 @@ import type { RemotePart, SearchedSegment } from './remote-part.ts';
 import { baseOffsetAt } from './segments/batch-walk.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
-import { abortedBetween } from './segments/transaction-index.ts';
+import { collectAborted } from './segments/transaction-index.ts';
 import { verifySearch } from './segments/verify-search.ts';
 import { type FoundRecord, timeLookup } from './time-lookup.ts';
 import type { Searcher, Tier } from './time-searches.ts';
@@ -187,14 +188,22 @@ export class LogReader {
     if (limits.isolation !== 'lastStable') {
       return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: null };
     }
-    return { ...(await this.#withAborted([], sizeInBytes, from, nextOffset)), region };
+    const list = await this.#aborted(undefined, from, nextOffset);
+    // A long list can be shortened only if the records are read.
+    if (list.isLong) return undefined;
+    return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: list.finish() };
   }
 
-  async #withAborted(buffers: Buffer[], sizeInBytes: number, from: number, to: number): Promise<FetchData> {
+  async #withAborted(records: Buffer[], sizeInBytes: number, from: number, to: number): Promise<FetchData> {
+    const list = await this.#aborted(records, from, to);
+    return { records, sizeInBytes, nextOffset: to, abortedTransactions: list.finish() };
+  }
+
+  async #aborted(records: Buffer[] | undefined, from: number, to: number): Promise<AbortedList> {
     const base = this.#log.segments.floor(from)?.[0];
-    const aborted = await this.#orFail(abortedBetween(this.#log.segments.values(base), from, to));
-    const abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
-    return { records: buffers, sizeInBytes, nextOffset: to, abortedTransactions };
+    const list = new AbortedList(records);
+    await this.#orFail(collectAborted(this.#log.segments.values(base), from, to, list));
+    return list;
   }
 
   offsetForTimestamp(timestamp: number | bigint, searcher: Searcher): Promise<OffsetAtTimestamp | null> {

@@ -13,7 +13,7 @@ import type { LogState } from './log-state.ts';
 import type { LocalStart, RemotePart } from './remote-part.ts';
 import { segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
-import { type AbortedTransaction, abortedBetween } from './segments/transaction-index.ts';
+import { type AbortedCollector, collectAborted } from './segments/transaction-index.ts';
 
 /** Runs an operation exclusively in the log's queue. */
 type Alone = <T>(what: string, run: () => Promise<T>) => Promise<T>;
@@ -111,9 +111,9 @@ export class TieredLog {
     return bytes;
   }
 
-  /** The aborted transactions that overlap `[from, to)` and whose markers are in local segments. */
-  abortedBetween(from: number, to: number): Promise<AbortedTransaction[]> {
-    return abortedBetween(this.#state.segments.values(), from, to);
+  /** Collects the aborted transactions that overlap `[from, to)` and whose markers are in local segments. */
+  collectAborted(from: number, to: number, into: AbortedCollector): Promise<void> {
+    return collectAborted(this.#state.segments.values(), from, to, into);
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Tests the manifest, holes and the other rules of `docs/storage.md` on a `LogManager`. */
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -14,6 +15,7 @@ import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
+import { abortedBetween } from '../../support/aborted.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { compact } from './compaction/fixture.ts';
 import { append, batch, marker, NOW, produced, readAll, TOPIC_ID, values } from './fixture.ts';
@@ -416,7 +418,7 @@ describe('an open transaction', () => {
       await (await open({ tiering })).close();
       for (const path of ['/a/orders-0/.samsa-manifest', segment(7).replace('.log', '.index')]) await fs.remove(path);
       const { tiered } = (await open({ tiering })).get(ORDERS)!;
-      expect(await tiered.abortedBetween(6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
+      expect(await abortedBetween(tiered, 6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
     },
   );
 
@@ -424,7 +426,7 @@ describe('an open transaction', () => {
     const { fs, open } = await begunInRemoteStorage();
     await fs.remove(snapshot);
     const { tiered } = (await open({ tiering })).get(ORDERS)!;
-    expect(await tiered.abortedBetween(6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
+    expect(await abortedBetween(tiered, 6, 8)).toMatchObject([{ producerId: 7, firstOffset: 6 }]);
   });
 });
 

@@ -1,9 +1,9 @@
 /** The lists of aborted transactions in `read_committed` fetches. */
 import { describe, expect, it } from 'vitest';
 import { Fetch } from '../../../src/broker/replication/fetch.ts';
+import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
-import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { marker, produced, TOPIC_ID } from '../log/fixture.ts';
 import { Replicas } from './replicas.ts';
 

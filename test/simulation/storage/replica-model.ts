@@ -1,10 +1,12 @@
 /** What a replica has been given, and which parts of it must have survived. Nothing in it is read from the log's files. */
+
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import type { AbortedTransaction } from '../../../src/broker/log/segments/transaction-index.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { abortedBetween } from '../../support/aborted.ts';
 import type { World } from '../world.ts';
 
 /** The least difference between the timestamps of two batches. */
@@ -178,7 +180,7 @@ export class ReplicaModel {
   /** Checks only that each abort marker in the log has its index entry. The log may have any range of the batches. */
   async checkAborts(log: Log): Promise<void> {
     const { localStartOffset, logEndOffset } = log;
-    const aborted = await log.tiered.abortedBetween(localStartOffset, logEndOffset);
+    const aborted = await abortedBetween(log.tiered, localStartOffset, logEndOffset);
     for (const batch of this.batches) {
       if (batch.kind !== 'transactional' || batch.baseOffset < this.mostStart) continue;
       const marker = this.#markerOf(batch);
@@ -224,7 +226,7 @@ export class ReplicaModel {
 
   async #checkDerived(log: Log, served: ReadonlySet<ModelBatch>, fail: (what: string) => never): Promise<void> {
     const producers = new Map([...log.producers.entries()].map((entry) => [entry.producerId, entry]));
-    const aborted = await log.tiered.abortedBetween(log.localStartOffset, log.logEndOffset);
+    const aborted = await abortedBetween(log.tiered, log.localStartOffset, log.logEndOffset);
     // A transaction that began in remote storage is decided by a local marker.
     const remote = this.batches.findLast(
       ({ kind, baseOffset }) => kind !== 'plain' && baseOffset < log.localStartOffset,

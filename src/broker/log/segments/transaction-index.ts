@@ -28,20 +28,24 @@ export const ABORTED_PER_SLICE = 2048;
 
 type IndexedSegments = Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>;
 
+export interface AbortedCollector {
+  /** Is offered an entry of the index. Returns false to end the search. */
+  add(index: TransactionIndex, entry: number): boolean;
+}
+
 /**
- * Returns the aborted transactions that overlap the offset range `[from, to)`. The first element of `segments` must be
+ * Collects the aborted transactions that overlap the offset range `[from, to)`. The first element of `segments` must be
  * the segment that contains `from`.
  */
-export async function abortedBetween(
+export async function collectAborted(
   segments: IndexedSegments,
   from: number,
   to: number,
-): Promise<AbortedTransaction[]> {
-  const found: AbortedTransaction[] = [];
+  into: AbortedCollector,
+): Promise<void> {
   for (const segment of [...segments]) {
-    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, found)) break;
+    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, into)) break;
   }
-  return found;
 }
 
 /**
@@ -107,13 +111,13 @@ export class TransactionIndex {
   }
 
   /**
-   * Collects the aborted transactions that overlap `[from, to)` in the `into` array. Returns true if later segments
-   * cannot contain any more of them. See `abortedBetween`.
+   * Collects the aborted transactions that overlap `[from, to)` in `into`. Returns true if later segments need not be
+   * searched. See `collectAborted`.
    */
-  collect(from: number, to: number, into: AbortedTransaction[]): boolean {
+  collect(from: number, to: number, into: AbortedCollector): boolean {
     for (let entry = this.#countBelow(from); entry < this.#count; entry++) {
       const at = entry * ENTRY_BYTES;
-      if (readInt64(this.#bytes, at + 10) < to) into.push(this.at(entry));
+      if (readInt64(this.#bytes, at + 10) < to && !into.add(this, entry)) return true;
       if (readInt64(this.#bytes, at + 26) >= to) return true;
     }
     return false;
@@ -146,6 +150,14 @@ export class TransactionIndex {
         return false;
     }
     return true;
+  }
+
+  producerIdAt(entry: number): number {
+    return readInt64(this.#bytes, entry * ENTRY_BYTES + 2);
+  }
+
+  firstOffsetAt(entry: number): number {
+    return readInt64(this.#bytes, entry * ENTRY_BYTES + 10);
   }
 
   at(entry: number): AbortedTransaction {

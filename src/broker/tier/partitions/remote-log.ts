@@ -3,10 +3,11 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { StoreError } from '../../../common/storage/store.ts';
+import { AbortedList } from '../../log/aborted-list.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import { lostIn } from '../../log/recovery/holes.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
-import { abortedBetween } from '../../log/segments/transaction-index.ts';
+import { collectAborted } from '../../log/segments/transaction-index.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
@@ -178,7 +179,8 @@ export class RemoteLog implements RemotePart, ReadSource {
       if (read === undefined) continue;
       const { records, nextOffset } = read;
       if (records.length > limits.maxBytes && !limits.minOneMessage) return nothing(from, limits);
-      const abortedTransactions = limits.isolation === 'lastStable' ? await this.#aborted(from, nextOffset) : null;
+      const abortedTransactions =
+        limits.isolation === 'lastStable' ? await this.#aborted(records, from, nextOffset) : null;
       return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
     }
     // No remote segment covers the offsets up to the local log start offset, because those records were lost in an
@@ -191,16 +193,13 @@ export class RemoteLog implements RemotePart, ReadSource {
    * Finds the aborted transactions. Reads the local indexes first, so that if a local segment is deleted in the
    * meantime, its remote copy is still searched.
    */
-  async #aborted(from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
-    const local = await this.partition.log.tiered.abortedBetween(from, to);
-    const remote = await abortedBetween(this.#segmentsFrom(from), from, to);
+  async #aborted(records: Buffer, from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
+    const list = new AbortedList([records]);
+    await this.partition.log.tiered.collectAborted(from, to, list);
+    const local = list.added;
+    await collectAborted(this.#segmentsFrom(from), from, to, list);
     // Segments overlap, so a transaction may be found twice.
-    const byFirstOffset = new Map(
-      [...remote, ...local].map(({ firstOffset, producerId }) => [
-        integerKey(firstOffset),
-        { producerId, firstOffset },
-      ]),
-    );
+    const byFirstOffset = new Map(list.finish(local).map((each) => [integerKey(each.firstOffset), each]));
     return [...byFirstOffset.values()];
   }
 
