@@ -203,14 +203,24 @@ export function featureRows(corpus) {
     };
   };
   /** Pipelines lookups on 24 connections. Each would keep a batch of 900 KB until the thread for large jobs is free. */
-  const timeLookups = (isReset) => async (target, topic) => {
+  const timeLookups = (isReset, partitionCount) => async (target, topic) => {
+    if (partitionCount > 1) {
+      const topics = [{ name: topic, count: partitionCount, assignments: null }];
+      await target.request('CreatePartitions', 3, { topics, timeoutMs: 30_000 });
+    }
     const value = Buffer.concat([randomBytes(900_000), Buffer.alloc(isReset ? 30e6 : 2e6)]);
     await produce(target, users[1], topic, [[zstd([recordOf({ value })])]]);
-    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
-    const lookup = framed('ListOffsets', 1, { replicaId: -1, topics });
+    const partitions = times(partitionCount, (partitionIndex) => ({ partitionIndex, timestamp: 1n }));
+    const request = { replicaId: -1, topics: [{ name: topic, partitions }] };
+    const isLed = async () =>
+      (await target.request('ListOffsets', 1, request)).topics[0].partitions.every(({ errorCode }) => errorCode === 0);
+    await until('the partitions', isLed);
+    const lookup = framed('ListOffsets', 1, request);
     return async (user) => {
       const send = (count, end) => exchange(target.ports.broker, user, Array(count).fill(lookup), undefined, end);
-      if (isReset) for (let round = 0; round < 24; round++) await send(64, () => sleep(200));
+      // The searches of the other partitions pile up behind those of the first, and are then all cancelled together.
+      if (isReset && partitionCount > 1) await Promise.all(times(24, () => send(64, () => sleep(5000))));
+      else if (isReset) for (let round = 0; round < 24; round++) await send(64, () => sleep(200));
       const frames = await Promise.all(isReset ? [send(1)] : times(24, () => send(64)));
       return frames.flat().map((frame) => {
         const response = corpus.decodeResponse(messageNamed('ListOffsetsResponse'), 1, frame);
@@ -220,8 +230,10 @@ export function featureRows(corpus) {
   };
 
   return [
-    row('time lookups: pipelined', 'NONE', timeLookups(false)),
-    row('time lookups: pipelined and reset', 'NONE', timeLookups(true)),
+    row('time lookups: pipelined', 'NONE', timeLookups(false, 1)),
+    row('time lookups: pipelined and reset', 'NONE', timeLookups(true, 1)),
+    row('time lookups: 300 partitions', 'NONE', timeLookups(false, 300)),
+    row('time lookups: 300 partitions and reset', 'NONE', timeLookups(true, 300)),
     // The dropped records are garbage until the next collection. If they were kept, they would take 2 GB.
     { ...row('disconnect while waiting', 'NONE', disconnectWhileWaiting), growthLimitMib: 800 },
     stalled('pages', 503, (topic) => `GET /consume?topic=${topic}`),

@@ -20,14 +20,16 @@ import {
 } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { noRoomError, WAITING_BYTES } from '../log/appends/prepare.ts';
 import type { Isolation } from '../log/log.ts';
-import type { Searcher } from '../log/time-searches.ts';
+import { MAX_SEARCHES, type Searcher, type Tier } from '../log/time-searches.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
-import { poolClientOf } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 
 const FIRST_VERSION_WITH_EPOCH = 4;
 const FIRST_NOT_AVAILABLE_VERSION = 5;
@@ -43,8 +45,19 @@ type PartitionResponse = NonNullable<
   NonNullable<Encodable<typeof listOffsetsResponse>['topics']>[number]['partitions']
 >[number];
 
+type PartitionRequest = Decoded<typeof listOffsetsRequest>['topics'][number]['partitions'][number];
+type Found = typeof NOT_FOUND;
+
+interface Search {
+  readonly partition: Partition;
+  readonly timestamp: bigint;
+  readonly isTiered: boolean;
+  /** Receives the result. */
+  readonly response: PartitionResponse;
+}
+
 const NOT_FOUND = { offset: -1, timestamp: -1n, leaderEpoch: -1 };
-const ANSWERED = new KafkaError('REQUEST_TIMED_OUT', 'the request has been answered');
+const NEEDS_REMOTE = new Error('the search must read remote storage');
 
 export const listOffsets = handler({
   api: LIST_OFFSETS,
@@ -54,80 +67,46 @@ export const listOffsets = handler({
   async handle(request, context, broker) {
     const isolation = isolationOf(request);
     const duplicates = duplicatePartitions(request.topics);
-    let ended: AbortController | undefined;
-    let searcher: Searcher | undefined;
-    // Most requests need no search.
-    const searcherOf = (): Searcher => {
-      if (searcher !== undefined) return searcher;
-      ended = new AbortController();
-      const discarded = context.discardSignal();
-      if (discarded.aborted) ended.abort(discarded.reason);
-      discarded.addEventListener('abort', () => ended?.abort(discarded.reason));
-      searcher = broker.timeSearches.searcher({ client: poolClientOf(context), signal: ended.signal });
-      return searcher;
+    const searches: Search[] = [];
+    const pending: Promise<unknown>[] = [];
+    const begin = (topic: string, { partitionIndex, currentLeaderEpoch, timestamp }: PartitionRequest) => {
+      const response: PartitionResponse = { partitionIndex };
+      try {
+        const where = partitionName({ topic, partition: partitionIndex });
+        if (duplicates.has(where)) throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
+        checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
+        const partition = broker.replicas.get({ topic, partition: partitionIndex });
+        partition.checkLeader(currentLeaderEpoch);
+        if (Number(timestamp) === SCHEDULED_COUNT_TIMESTAMP) {
+          pending.push(
+            countScheduled(partition, poolClientOf(context), broker).then(
+              (offset) => Object.assign(response, { offset }),
+              (thrown) => setError(response, thrown, context),
+            ),
+          );
+        } else if (
+          context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
+          timestamp < EARLIEST_PENDING_UPLOAD_TIMESTAMP
+        ) {
+          throw new KafkaError('UNSUPPORTED_VERSION', `timestamp ${timestamp} needs a newer ListOffsets version`);
+        } else {
+          const found = lookUp(partition, timestamp, isolation);
+          if (found !== undefined) setFound(response, found, context);
+          else searches.push({ partition, timestamp, isTiered: partition.log.config.tiering !== null, response });
+        }
+      } catch (thrown) {
+        setError(response, thrown, context);
+      }
+      return response;
     };
-    const inTime = <T>({ log }: Partition, found: Promise<T>): Promise<T> => {
-      if (log.config.tiering === null) return found;
-      const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.remoteListOffsetsRequestTimeoutMs;
-      return new Promise((resolve, reject) => {
-        const onTimeout = (): void =>
-          reject(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
-        const timer = broker.clock.after(timeoutMs, onTimeout);
-        found.then(resolve, reject).then(() => timer.cancel());
-      });
-    };
-    const topics = await Promise.all(
-      request.topics.map(async ({ name, partitions }) => ({
-        name,
-        partitions: await Promise.all(
-          onePerPartition(partitions).map(
-            async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionResponse> => {
-              try {
-                if (duplicates.has(partitionName({ topic: name, partition: partitionIndex }))) {
-                  const where = partitionName({ topic: name, partition: partitionIndex });
-                  throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
-                }
-                checkTopicAccess(broker, context, AclOperation.DESCRIBE, name);
-                const partition = broker.replicas.get({ topic: name, partition: partitionIndex });
-                partition.checkLeader(currentLeaderEpoch);
-                if (Number(timestamp) === SCHEDULED_COUNT_TIMESTAMP) {
-                  return { partitionIndex, offset: await countScheduled(partition, poolClientOf(context), broker) };
-                }
-                if (
-                  context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
-                  timestamp < EARLIEST_PENDING_UPLOAD_TIMESTAMP
-                ) {
-                  throw new KafkaError(
-                    'UNSUPPORTED_VERSION',
-                    `timestamp ${timestamp} needs a newer ListOffsets version`,
-                  );
-                }
-                const { leaderEpoch, ...found } = await inTime(
-                  partition,
-                  lookUp(partition, timestamp, isolation, searcherOf),
-                );
-                return {
-                  partitionIndex,
-                  ...found,
-                  ...(context.apiVersion < FIRST_VERSION_WITH_EPOCH ? {} : { leaderEpoch }),
-                };
-              } catch (thrown) {
-                ended?.signal.throwIfAborted();
-                const { error, errorCode } = toKafkaError(thrown);
-                const isUnknown = error === 'OFFSET_NOT_AVAILABLE' && context.apiVersion < FIRST_NOT_AVAILABLE_VERSION;
-                return {
-                  partitionIndex,
-                  errorCode: isUnknown ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode,
-                  ...NOT_FOUND,
-                };
-              }
-            },
-          ),
-        ),
-      })),
-    );
-    // Searches that have timed out may still be waiting.
-    ended?.abort(ANSWERED);
+    const topics = request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: onePerPartition(partitions).map((entry) => begin(name, entry)),
+    }));
+    // Requests with few elements are not charged for them, so a connection must not multiply their waiting searches.
+    if (searches.length > 1) context.holdNextRequest();
+    if (searches.length > 0) pending.push(searchAll(searches, request, context, broker));
+    await Promise.all(pending);
     return { topics };
   },
 
@@ -144,6 +123,65 @@ export const listOffsets = handler({
     };
   },
 });
+
+function setFound(response: PartitionResponse, { leaderEpoch, ...found }: Found, { apiVersion }: RequestContext): void {
+  Object.assign(response, found, apiVersion < FIRST_VERSION_WITH_EPOCH ? {} : { leaderEpoch });
+}
+
+function setError(response: PartitionResponse, thrown: unknown, { apiVersion }: RequestContext): void {
+  const { error, errorCode } = toKafkaError(thrown);
+  const isUnknown = error === 'OFFSET_NOT_AVAILABLE' && apiVersion < FIRST_NOT_AVAILABLE_VERSION;
+  Object.assign(response, { errorCode: isUnknown ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode }, NOT_FOUND);
+}
+
+/**
+ * Runs a few searches at a time, because one that has started takes about 2 KB while it waits for its turn. Those that
+ * need remote storage are put off until the others have ended, so that slow storage cannot make the others time out.
+ */
+async function searchAll(
+  searches: readonly Search[],
+  request: Decoded<typeof listOffsetsRequest>,
+  context: RequestContext,
+  broker: BrokerContext,
+): Promise<void> {
+  const client = poolClientOf(context);
+  const discarded = context.discardSignal();
+  // Only the searches of tiered partitions have a deadline.
+  const late = new AbortController();
+  discarded.addEventListener('abort', () => late.abort(discarded.reason));
+  const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.remoteListOffsetsRequestTimeoutMs;
+  const onTimeout = (): void =>
+    late.abort(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
+  const timer = searches.some(({ isTiered }) => isTiered) ? broker.clock.after(timeoutMs, onTimeout) : undefined;
+  const remote: Search[] = [];
+  const run = async (search: Search, tier: Tier): Promise<void> => {
+    discarded.throwIfAborted();
+    const signal = search.isTiered ? late.signal : discarded;
+    try {
+      signal.throwIfAborted();
+      const searcher = broker.timeSearches.searcher({ client, signal });
+      const found = find(search, isolationOf(request), tier === 'local' ? localOnly(searcher) : searcher);
+      setFound(search.response, await (search.isTiered ? unlessAborted(found, signal) : found), context);
+    } catch (thrown) {
+      discarded.throwIfAborted();
+      if (thrown === NEEDS_REMOTE) remote.push(search);
+      else setError(search.response, thrown, context);
+    }
+  };
+  try {
+    await inParallel(searches, MAX_SEARCHES.local, (search) => run(search, 'local'));
+    await inParallel(remote, MAX_SEARCHES.remote, (search) => run(search, 'remote'));
+  } finally {
+    timer?.cancel();
+  }
+}
+
+function localOnly(searcher: Searcher): Searcher {
+  return {
+    ...searcher,
+    inTurn: (tier, search) => (tier === 'local' ? searcher.inTurn(tier, search) : Promise.reject(NEEDS_REMOTE)),
+  };
+}
 
 /** A count is a request to the scheduler, so it is charged like a batch that waits for it. */
 async function countScheduled(partition: Partition, client: string, broker: BrokerContext): Promise<number> {
@@ -181,12 +219,8 @@ function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRe
   return isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';
 }
 
-async function lookUp(
-  partition: Partition,
-  timestamp: bigint,
-  isolation: Isolation,
-  searcherOf: () => Searcher,
-): Promise<typeof NOT_FOUND> {
+/** Returns `undefined` if the timestamp needs a search. */
+function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): Found | undefined {
   const { log } = partition;
   const at = (offset: number) => ({ offset, timestamp: -1n, leaderEpoch: log.epochForOffset(offset) ?? -1 });
   const highestTiered = (): number => log.tiered.remote?.highestOffset ?? -1;
@@ -206,16 +240,20 @@ async function lookUp(
       if (log.config.tiering === null || isUnknown) return NOT_FOUND;
       return at(Math.max(highestTiered() + 1, log.logStartOffset));
     }
-    default: {
-      const found =
-        timestamp === BigInt(MAX_TIMESTAMP)
-          ? await log.offsetOfMaxTimestamp(searcherOf())
-          : await log.offsetForTimestamp(timestamp, searcherOf());
-      if (found === null || found.offset >= partition.endOffset(isolation)) {
-        if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
-        return NOT_FOUND;
-      }
-      return { offset: found.offset, timestamp: BigInt(found.timestamp), leaderEpoch: found.leaderEpoch ?? -1 };
-    }
+    default:
+      return undefined;
   }
+}
+
+async function find({ partition, timestamp }: Search, isolation: Isolation, searcher: Searcher): Promise<Found> {
+  const { log } = partition;
+  const found =
+    timestamp === BigInt(MAX_TIMESTAMP)
+      ? await log.offsetOfMaxTimestamp(searcher)
+      : await log.offsetForTimestamp(timestamp, searcher);
+  if (found === null || found.offset >= partition.endOffset(isolation)) {
+    if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
+    return NOT_FOUND;
+  }
+  return { offset: found.offset, timestamp: BigInt(found.timestamp), leaderEpoch: found.leaderEpoch ?? -1 };
 }

@@ -4,7 +4,6 @@
  */
 import { setMaxListeners } from 'node:events';
 import { Lines } from '../../common/async/lines.ts';
-import { Semaphore } from '../../common/async/semaphore.ts';
 import type { Requester } from '../../common/platform/workers/executor.ts';
 
 /** Where a search reads. Each tier has its own turns, so that slow remote storage does not delay local searches. */
@@ -21,14 +20,13 @@ export interface Searcher extends Requester {
 export class TimeSearches {
   readonly #lines = { local: new Lines(MAX_SEARCHES.local), remote: new Lines(MAX_SEARCHES.remote) };
 
-  /** Returns the searcher for one request. Only a few of its searches join the line at once, so others can get in. */
+  /** A request must start only a few searches at once, to limit its memory and let the client's other requests in. */
   searcher({ client, signal }: Requester): Searcher {
-    const own = { local: new Semaphore(() => MAX_SEARCHES.local), remote: new Semaphore(() => MAX_SEARCHES.remote) };
     setMaxListeners(0, signal);
     return {
       client,
       signal,
-      inTurn: (tier, search) => own[tier].run(signal, () => this.#lines[tier].run(client, signal, search)),
+      inTurn: (tier, search) => this.#lines[tier].run(client, signal, search),
     };
   }
 }

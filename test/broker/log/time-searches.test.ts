@@ -31,16 +31,6 @@ test('a client has only a few searches at the executor, which end when its signa
   expect(jobs.map(({ client }) => client).sort()).toEqual([...Array(MAX_SEARCHES.local).fill('a'), 'b']);
 });
 
-test("a request with 10,000 searches does not hold up its client's next one", async () => {
-  const searches = new TimeSearches();
-  const [large, small] = [0, 1].map(() => searches.searcher({ client: 'a', signal: never }));
-  let done = 0;
-  const all = Promise.all(Array.from({ length: 10_000 }, () => large!.inTurn('local', async () => done++)));
-  expect(await small!.inTurn('local', async () => done)).toBeLessThan(20);
-  await all;
-  expect(done).toBe(10_000);
-});
-
 test('remote searches that hang do not hold up local ones', async () => {
   const searcher = new TimeSearches().searcher({ client: 'a', signal: never });
   for (let at = 0; at < 2 * MAX_SEARCHES.remote; at++) void searcher.inTurn('remote', () => new Promise(() => {}));

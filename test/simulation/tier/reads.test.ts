@@ -3,8 +3,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { MAX_SEARCHES } from '../../../src/broker/log/time-searches.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
+import { Lines } from '../../../src/common/async/lines.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
@@ -146,6 +148,33 @@ it('a timestamp lookup times out after remote.list.offsets.request.timeout.ms', 
   const broker = await world.within(world.client.any());
   const response = await world.within(broker.send(api.listOffsets, { replicaId: -1, topics }, { maxVersion: 9 }));
   expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
+});
+
+it('remote lookups run concurrently, share one deadline, and do not make local lookups time out', async () => {
+  const remote = MAX_SEARCHES.remote + 2;
+  const settings = { 'remote.list.offsets.request.timeout.ms': '1000' };
+  const world = await TieredCluster.start({ partitions: remote + 2, settings });
+  for (let partition = 0; partition < remote; partition++) await world.write(5, { partition });
+  for (let partition = 0; partition < remote; partition++) await world.tiered(partition);
+  await world.write(1, { partition: remote });
+  world.store.faults.latencyMs = 10_000;
+  const turns = vi.spyOn(Lines.prototype, 'run');
+  onTestFinished(() => turns.mockRestore());
+  const partitions = Array.from({ length: remote + 2 }, (_, partitionIndex) => ({
+    partitionIndex,
+    timestamp: partitionIndex <= remote ? 1n : BigInt(EARLIEST_TIMESTAMP),
+  }));
+  const broker = await world.within(world.client.any());
+  const startMs = world.time.now();
+  const request = { replicaId: -1, topics: [{ name: TOPIC, partitions }] };
+  const sent = broker.send(api.listOffsets, request, { maxVersion: 9 });
+  await world.run(500);
+  expect(turns.mock.settledResults.filter(({ type }) => type === 'incomplete')).toHaveLength(MAX_SEARCHES.remote);
+  expect((await world.within(sent)).topics[0]!.partitions).toMatchObject([
+    ...Array(remote).fill({ errorCode: ErrorCode.REQUEST_TIMED_OUT }),
+    ...Array(2).fill({ errorCode: ErrorCode.NONE, offset: 0 }),
+  ]);
+  expect(world.time.now() - startMs).toBeLessThan(1500);
 });
 
 it('a remote storage failure causes a retriable error and does not take the local disk offline', async () => {
