@@ -154,7 +154,10 @@ async function searchAll(
     late.abort(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
   const timer = searches.some(({ isTiered }) => isTiered) ? broker.clock.after(timeoutMs, onTimeout) : undefined;
   const remote: Search[] = [];
+  const slices = broker.scheduler.slices().begin();
   const run = async (search: Search, tier: Tier): Promise<void> => {
+    // A series of searches that need no I/O would otherwise never yield.
+    if (slices.isOver) await slices.pause();
     discarded.throwIfAborted();
     const signal = search.isTiered ? late.signal : discarded;
     try {
