@@ -109,6 +109,12 @@ const commonJs = {
 const inAscii = (text) =>
   text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
+/**
+ * Removes the doc comments that esbuild keeps on class members. The ES modules have them too, and a second copy would
+ * add 140 KB to the package.
+ */
+const withoutDocComments = (text) => text.replace(/^ +\/\*\*(?:(?!\*\/).)*\*\/\n/gms, '');
+
 export async function build() {
   refreshIndexes();
   const esbuild = await import('esbuild');
@@ -129,7 +135,8 @@ export async function build() {
   const { outputs, packages } = await withLibraries(esbuild, built);
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, inAscii(text), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+    const code = path.endsWith('.cjs') ? withoutDocComments(text) : text;
+    writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
   const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
