@@ -234,8 +234,7 @@ export function featureRows(corpus) {
     row('time lookups: pipelined and reset', 'NONE', timeLookups(true, 1)),
     row('time lookups: 300 partitions', 'NONE', timeLookups(false, 300)),
     row('time lookups: 300 partitions and reset', 'NONE', timeLookups(true, 300)),
-    // The dropped records are garbage until the next collection. If they were kept, they would take 2 GB.
-    { ...row('disconnect while waiting', 'NONE', disconnectWhileWaiting), growthLimitMib: 800 },
+    row('disconnect while waiting', 'NONE', disconnectWhileWaiting),
     stalled('pages', 503, (topic) => `GET /consume?topic=${topic}`),
     stalled('server-sent events', 200, (topic) => `GET /topics/${topic}/stream?offset=earliest`),
     stalled('WebSocket consumers', 101, (topic) => `GET /topics/${topic}/consume/ws?offset=earliest`),
