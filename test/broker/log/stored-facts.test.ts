@@ -3,6 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { dataSafetyFindings } from '../../../src/broker/health/data-safety.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
@@ -552,6 +554,23 @@ it('a changed byte in an unflushed batch becomes a hole even after a reboot, but
   fs.remount();
   const again = (await open()).get(ORDERS)!;
   expect([again.damagedFrom, await offsetsOf(again)]).toEqual([5, [0, 1, 2, 3, 4, 6]]);
+});
+
+it.each([
+  ['a changed byte becomes a hole', 0, 7],
+  ['the zeros of a lost write truncate the log', 6, 5],
+])('in an unflushed batch without records, %s', async (_, zeros, logEndOffset) => {
+  const { fs, log, open } = await threeSegments();
+  await log.abandon();
+  const empty = buildBatch([], { baseOffset: 5, lastOffsetDelta: 0 });
+  if (zeros === 0) empty[LAST_OFFSET_DELTA]! ^= 0x80;
+  else empty.fill(0, empty.length - zeros);
+  const bytes = await fs.readFile(segment(4));
+  bytes.writeBigInt64BE(6n, SIZE);
+  await fs.writeFile(segment(4), Buffer.concat([bytes.subarray(0, SIZE), empty, bytes.subarray(SIZE)]));
+  fs.remount();
+  const again = (await open()).get(ORDERS)!;
+  expect([again.logEndOffset, again.damagedFrom === 5]).toEqual([logEndOffset, zeros === 0]);
 });
 
 describe('a second copy of a log', () => {

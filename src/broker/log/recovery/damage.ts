@@ -114,7 +114,9 @@ export async function wasWritten(segment: Segment, { position, end, offset }: Da
   const bytes = Buffer.allocUnsafe(size);
   await segment.readInto(bytes, position);
   const isFramed = readInt64(bytes, 0) === offset && LOG_OVERHEAD_BYTES + readInt32(bytes, LENGTH) === size;
-  return isFramed && !bytes.includes(BLANK, LOG_OVERHEAD_BYTES) && bytes.readUInt16BE(size - 2) !== 0;
+  // A batch without records ends in its record count, whose zeros are no sign of a lost write.
+  const contentEnd = size === BATCH_HEADER_BYTES ? COUNT : size;
+  return isFramed && !bytes.includes(BLANK, LOG_OVERHEAD_BYTES) && bytes.readUInt16BE(contentEnd - 2) !== 0;
 }
 
 /**
