@@ -452,7 +452,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
       await damageFile(damaged.machine.disk, path, 'lose');
       await damaged.boot();
       await damaged.stop();
-      const restored = new Bench(seed + count, damaged.capture());
+      const restored = new Bench(seedFor(`${seed} restore ${count}`), damaged.capture());
       await restoreSegment(restored.machine.disk, path, shutdown.disk.startup.readFile(path)!);
       await restored.boot();
       await restored.check();
@@ -495,7 +495,7 @@ export async function runHandOvers(seed: number): Promise<FaultCounts> {
   for (const [at, files] of earlier.entries()) {
     for (const other of OTHER_BROKERS) {
       await findings.note(`${other} from step ${(at + 1) * HAND_OVER_STEPS}`, async () => {
-        const back = new Bench(seed + at, bench.capture());
+        const back = new Bench(seedFor(`${seed} hand-over ${at}`), bench.capture());
         await returnFrom(other, back.machine.disk, files);
         // The second startup follows a kill, and trusts Samsa's own files again.
         for (const _ of [1, 2]) {
@@ -509,7 +509,10 @@ export async function runHandOvers(seed: number): Promise<FaultCounts> {
   return { faults: { 'hand-overs': earlier.length * OTHER_BROKERS.length } };
 }
 
-/** A seed for a bench that continues another one. With the same seed, it would generate the same topic IDs again. */
+/**
+ * A seed for a bench that continues another one. With the same seed, it would generate the same topic IDs again, and
+ * the same incarnation ID, so the controller would take the new broker for the one that has shut down.
+ */
 function seedFor(name: string): number {
   return crc32(name) % 2 ** 30;
 }
