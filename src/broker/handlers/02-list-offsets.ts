@@ -135,8 +135,8 @@ function setError(response: PartitionResponse, thrown: unknown, { apiVersion }: 
 }
 
 /**
- * Runs a few searches at a time, because one that has started takes about 2 KB while it waits for its turn. Those that
- * need remote storage are put off until the others have ended, so that slow storage cannot make the others time out.
+ * Runs a few searches at a time, because one that has started takes about 2 KB while it waits for its turn. Remote
+ * searches are deferred until the local ones have ended, so that slow storage cannot make local ones time out.
  */
 async function searchAll(
   searches: readonly Search[],

@@ -27,7 +27,7 @@ export interface CompactionInput {
   /** The two ring buffers: `inbound` carries commands and segment bytes, `outbound` carries responses. */
   readonly inbound: SharedArrayBuffer;
   readonly outbound: SharedArrayBuffer;
-  /** Carries the answers to `large-begin`, which cannot wait behind the segment bytes in `inbound`. */
+  /** Carries the responses to `large-begin`, which cannot wait behind the segment bytes in `inbound`. */
   readonly permits: SharedArrayBuffer;
   /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
