@@ -278,7 +278,8 @@ describe("a client's usage of the state budget is released", () => {
     expect(pool.used).toBe(before);
     await fixture.commitInTransaction({ 'orders-0': 1 });
     await fixture.endTransaction(true);
-    expect(pool.used).toBe(pending);
+    // Only the indexes of open transactions are released.
+    expect(pool.used).toBe(pending - 700);
   });
 
   /** Creates members of each protocol, a pending member, task offsets and a committed offset. */

@@ -24,6 +24,8 @@ const UNKNOWN_CLIENT = 'an unknown client';
  * measurements.
  */
 const RECORD_BYTES = 600;
+/** What a record takes in addition while its transaction is open: a map of its key's writers in each of the two. */
+const PENDING_BYTES = 700;
 /**
  * A client may grow its existing state until that state is this many times the size of the remaining free space. A
  * single client can therefore use up to 89% of the budget by growing existing state, but only 80% by adding new state.
@@ -100,6 +102,8 @@ export class StateLedger {
   readonly #records: Costs;
   /** The memory costs of the records in open transactions, keyed by producer ID. */
   readonly #pending: TimelineMap<IntegerKey, Costs>;
+  /** The values of `#pending` that have each key, so that a tombstone need not visit all open transactions. */
+  readonly #writers: TimelineMap<string, TimelineMap<Costs, true>>;
   /** The number of bytes that this partition has charged to each client in the shared pool. */
   readonly #held = new Map<string, number>();
   #isLoading = true;
@@ -109,6 +113,7 @@ export class StateLedger {
     this.#registry = registry;
     this.#records = this.#newCosts();
     this.#pending = new TimelineMap(registry);
+    this.#writers = new TimelineMap(registry);
   }
 
   /** Whether the memory budget allows the current operation to add an estimated `bytes` of state. */
@@ -155,11 +160,19 @@ export class StateLedger {
     if (this.#budget === undefined) return;
     const text = keyText(key);
     if (valueBytes === null) {
-      for (const costs of [this.#records, ...this.#pending.values()]) costs.delete(text);
+      for (const costs of [this.#records, ...(this.#writers.get(text)?.keys() ?? [])]) costs.delete(text);
+      this.#writers.delete(text);
       return;
     }
     const client = this.#isLoading ? LOADED : this.client;
-    this.#set(this.#costsOf(producerId), text, RECORD_BYTES + text.length + valueBytes, client);
+    const bytes = RECORD_BYTES + text.length + valueBytes;
+    if (producerId === NO_PRODUCER_ID) {
+      this.#set(this.#records, text, bytes, client);
+      return;
+    }
+    const pending = getOrInsert(this.#pending, integerKey(producerId), () => this.#newCosts());
+    this.#set(pending, text, bytes + PENDING_BYTES, client);
+    getOrInsert(this.#writers, text, () => new TimelineMap(this.#registry)).set(pending, true);
   }
 
   transactionEnded(producerId: number, committed: boolean): void {
@@ -168,7 +181,10 @@ export class StateLedger {
     this.#pending.delete(integerKey(producerId));
     for (const [text, { bytes, client }] of pending.entries()) {
       pending.delete(text);
-      if (committed) this.#set(this.#records, text, bytes, client);
+      const writers = this.#writers.get(text)!;
+      writers.delete(pending);
+      if (writers.isEmpty()) this.#writers.delete(text);
+      if (committed) this.#set(this.#records, text, bytes - PENDING_BYTES, client);
     }
   }
 
@@ -187,11 +203,6 @@ export class StateLedger {
     if (before?.bytes === bytes) return;
     const keepsOwner = before !== undefined && (bytes < before.bytes || (!client && before.client !== LOADED));
     costs.set(text, { client: keepsOwner ? before.client : (client ?? UNKNOWN_CLIENT), bytes });
-  }
-
-  #costsOf(producerId: number): Costs {
-    if (producerId === NO_PRODUCER_ID) return this.#records;
-    return getOrInsert(this.#pending, integerKey(producerId), () => this.#newCosts());
   }
 
   #newCosts(): Costs {

@@ -149,6 +149,8 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
   readonly #registry: SnapshotRegistry;
   readonly #newest = new Map<K, Version<V | undefined>>();
   readonly #onChange: OnChange<V> | undefined;
+  /** The latest number of entries. `#newest` also has deleted ones, for as long as a snapshot needs them. */
+  #size = 0;
 
   /** @param onChange called when the latest value of an entry is written or reverted */
   constructor(registry: SnapshotRegistry, onChange?: OnChange<V>) {
@@ -165,7 +167,7 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
   }
 
   isEmpty(at: Offset = LATEST): boolean {
-    return this.entries(at).next().done === true;
+    return at === LATEST ? this.#size === 0 : this.entries(at).next().done === true;
   }
 
   *entries(at: Offset = LATEST): Generator<[K, V]> {
@@ -194,7 +196,7 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
   #write(key: K, value: V | undefined): void {
     const since = this.#registry.newest;
     const newest = this.#newest.get(key);
-    this.#onChange?.(newest?.value, value);
+    this.#changed(newest?.value, value);
     if (newest?.since === since) {
       newest.value = value;
       if (value === undefined && newest.older === undefined) this.#newest.delete(key);
@@ -204,10 +206,15 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
     this.#registry.noteWrite(this, key);
   }
 
+  #changed(before: V | undefined, after: V | undefined): void {
+    this.#size += Number(after !== undefined) - Number(before !== undefined);
+    this.#onChange?.(before, after);
+  }
+
   revert(key: K, offset: Offset): void {
     const newest = this.#newest.get(key);
     const kept = versionAt(newest, offset);
-    this.#onChange?.(newest?.value, kept?.value);
+    this.#changed(newest?.value, kept?.value);
     if (kept === undefined) this.#newest.delete(key);
     else this.#newest.set(key, kept);
   }

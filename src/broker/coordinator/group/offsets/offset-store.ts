@@ -27,20 +27,25 @@ export interface CommittedOffset {
   readonly recordOffset: Offset;
 }
 
-type PartitionOffsets = TimelineMap<number, CommittedOffset>;
-type TopicOffsets = TimelineMap<string, PartitionOffsets>;
+/** The uncommitted offsets of a group in one partition. */
+interface PendingOffsets {
+  readonly key: OffsetCommitRecord['key'];
+  readonly byProducer: TimelineMap<IntegerKey, CommittedOffset>;
+}
+
+type TopicOffsets<V extends object> = TimelineMap<string, TimelineMap<number, V>>;
 
 /** Offsets by group, topic and partition. Empty maps are removed. */
-class OffsetTree {
+class OffsetTree<V extends object> {
   readonly #registry: SnapshotRegistry;
-  readonly #groups: TimelineMap<string, TopicOffsets>;
+  readonly #groups: TimelineMap<string, TopicOffsets<V>>;
 
   constructor(registry: SnapshotRegistry) {
     this.#registry = registry;
     this.#groups = new TimelineMap(registry);
   }
 
-  group(groupId: string, at?: Offset): TopicOffsets | undefined {
+  group(groupId: string, at?: Offset): TopicOffsets<V> | undefined {
     return this.#groups.get(groupId, at);
   }
 
@@ -48,11 +53,11 @@ class OffsetTree {
     return this.#groups.keys();
   }
 
-  get(groupId: string, topic: string, partition: number, at?: Offset): CommittedOffset | undefined {
+  get(groupId: string, topic: string, partition: number, at?: Offset): V | undefined {
     return this.#groups.get(groupId, at)?.get(topic, at)?.get(partition, at);
   }
 
-  set(groupId: string, topic: string, partition: number, value: CommittedOffset): void {
+  set(groupId: string, topic: string, partition: number, value: V): void {
     const topics = getOrInsert(this.#groups, groupId, () => new TimelineMap(this.#registry));
     const partitions = getOrInsert(topics, topic, () => new TimelineMap(this.#registry));
     partitions.set(partition, value);
@@ -70,14 +75,16 @@ class OffsetTree {
 
 export class OffsetStore {
   readonly #registry: SnapshotRegistry;
-  readonly #committed: OffsetTree;
-  /** The uncommitted offsets of open transactions, keyed by producer ID. */
-  readonly #pending: TimelineMap<IntegerKey, OffsetTree>;
+  readonly #committed: OffsetTree<CommittedOffset>;
+  readonly #pending: OffsetTree<PendingOffsets>;
+  /** The partitions in which each open transaction has an offset, keyed by producer ID. */
+  readonly #transactions: TimelineMap<IntegerKey, TimelineMap<PendingOffsets, true>>;
 
   constructor(registry: SnapshotRegistry) {
     this.#registry = registry;
     this.#committed = new OffsetTree(registry);
-    this.#pending = new TimelineMap(registry);
+    this.#pending = new OffsetTree(registry);
+    this.#transactions = new TimelineMap(registry);
   }
 
   get(groupId: string, topic: string, partition: number, at?: Offset): CommittedOffset | undefined {
@@ -96,50 +103,27 @@ export class OffsetStore {
 
   /** Returns the IDs of all groups that have at least one committed or pending offset. */
   groupIds(): Set<string> {
-    const ids = new Set(this.#committed.groupIds());
-    for (const tree of this.#pending.values()) for (const id of tree.groupIds()) ids.add(id);
-    return ids;
+    return new Set([...this.#committed.groupIds(), ...this.#pending.groupIds()]);
   }
 
   hasPending(groupId: string, topic: string, partition: number): boolean {
-    for (const tree of this.#pending.values()) if (tree.get(groupId, topic, partition) !== undefined) return true;
-    return false;
-  }
-
-  /** Like `hasPending`, but visits the open transactions only once. The result is valid until the next replay. */
-  pendingLookup(): OffsetStore['hasPending'] {
-    const groups = new Map<string, Map<string, Set<number>>>();
-    for (const tree of this.#pending.values()) {
-      for (const groupId of tree.groupIds()) {
-        const topics = getOrInsert(groups, groupId, () => new Map<string, Set<number>>());
-        for (const [topic, offsets] of tree.group(groupId)!.entries()) {
-          const partitions = getOrInsert(topics, topic, () => new Set<number>());
-          for (const partition of offsets.keys()) partitions.add(partition);
-        }
-      }
-    }
-    return (groupId, topic, partition) => groups.get(groupId)?.get(topic)?.has(partition) === true;
+    return this.#pending.get(groupId, topic, partition) !== undefined;
   }
 
   /** Whether an open transaction has pending offsets for the group. */
   hasOpenTransaction(groupId: string): boolean {
-    for (const tree of this.#pending.values()) if (tree.group(groupId) !== undefined) return true;
-    return false;
+    return this.#pending.group(groupId) !== undefined;
   }
 
   /** Yields each partition for which the group has a committed or pending offset, without duplicates. */
   *partitionsOf(groupId: string): Generator<[topic: string, partition: number, offset: CommittedOffset]> {
-    const seen = new Set<string>();
-    for (const tree of [this.#committed, ...this.#pending.values()]) {
-      const topics = tree.group(groupId);
-      if (topics === undefined) continue;
-      for (const [topic, partitions] of topics.entries()) {
-        for (const [partition, offset] of partitions.entries()) {
-          const key = `${topic}\n${partition}`;
-          if (seen.has(key)) continue;
-          seen.add(key);
-          yield [topic, partition, offset];
-        }
+    for (const [topic, offsets] of this.ofGroup(groupId)) {
+      for (const [partition, offset] of offsets) yield [topic, partition, offset];
+    }
+    for (const [topic, partitions] of this.#pending.group(groupId)?.entries() ?? []) {
+      for (const [partition, { byProducer }] of partitions.entries()) {
+        const [first] = byProducer.values();
+        if (this.get(groupId, topic, partition) === undefined) yield [topic, partition, first!];
       }
     }
   }
@@ -148,10 +132,13 @@ export class OffsetStore {
     const { group, topic, partition } = key;
     if (value === null) {
       this.#committed.delete(group, topic, partition);
-      for (const tree of this.#pending.values()) tree.delete(group, topic, partition);
+      const pending = this.#pending.get(group, topic, partition);
+      if (pending === undefined) return;
+      for (const producer of pending.byProducer.keys()) this.#transactions.get(producer)!.delete(pending);
+      this.#pending.delete(group, topic, partition);
       return;
     }
-    this.#treeOf(producerId).set(group, topic, partition, {
+    const offset = {
       offset: value.offset,
       leaderEpoch: value.leaderEpoch,
       metadata: value.metadata,
@@ -159,20 +146,28 @@ export class OffsetStore {
       expireTimestampMs: value.expireTimestamp < 0 ? null : value.expireTimestamp,
       topicId: value.topicId,
       recordOffset,
-    });
+    };
+    if (producerId === NO_PRODUCER_ID) this.#committed.set(group, topic, partition, offset);
+    else this.#addPending(integerKey(producerId), key, offset);
+  }
+
+  #addPending(producer: IntegerKey, key: PendingOffsets['key'], offset: CommittedOffset): void {
+    const { group, topic, partition } = key;
+    const pending = this.#pending.get(group, topic, partition) ?? { key, byProducer: new TimelineMap(this.#registry) };
+    this.#pending.set(group, topic, partition, pending);
+    pending.byProducer.set(producer, offset);
+    getOrInsert(this.#transactions, producer, () => new TimelineMap(this.#registry)).set(pending, true);
   }
 
   /** Replays a transaction's marker: applies or discards its offsets. */
   replayEndTransaction(producerId: number, committed: boolean): void {
-    const pending = this.#pending.get(integerKey(producerId));
-    if (pending === undefined) return;
-    this.#pending.delete(integerKey(producerId));
-    if (!committed) return;
-    for (const groupId of [...pending.groupIds()]) {
-      for (const [topic, partitions] of pending.group(groupId)?.entries() ?? []) {
-        for (const [partition, value] of partitions.entries()) this.#settle(groupId, topic, partition, value);
-      }
+    const producer = integerKey(producerId);
+    for (const { key, byProducer } of this.#transactions.get(producer)?.keys() ?? []) {
+      if (committed) this.#settle(key.group, key.topic, key.partition, byProducer.get(producer)!);
+      byProducer.delete(producer);
+      if (byProducer.isEmpty()) this.#pending.delete(key.group, key.topic, key.partition);
     }
+    this.#transactions.delete(producer);
   }
 
   /**
@@ -183,10 +178,5 @@ export class OffsetStore {
     const present = this.#committed.get(groupId, topic, partition);
     if (present !== undefined && present.recordOffset > value.recordOffset) return;
     this.#committed.set(groupId, topic, partition, value);
-  }
-
-  #treeOf(producerId: number): OffsetTree {
-    if (producerId === NO_PRODUCER_ID) return this.#committed;
-    return getOrInsert(this.#pending, integerKey(producerId), () => new OffsetTree(this.#registry));
   }
 }

@@ -6,7 +6,6 @@ import { ConfigResourceType } from '../../../../../protocol/constants.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../../common/config/mirror-keys.ts';
 import { type GroupRecord, newOffsetCommitValue } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import type { OffsetStore } from './offset-store.ts';
 
 const RENEWALS_PER_RETENTION = 10;
 /** Limits one step to 2,000 records, or fewer if they have long group IDs or metadata. */
@@ -22,10 +21,9 @@ export function renewOffsets(state: GroupState): void {
   const schedule = (): void => state.timers.schedule('renew-mirrored-offsets', 0, step);
   const step = (): GroupWrite<void> => {
     const records: GroupRecord[] = [];
-    const hasPending = state.offsets.pendingLookup();
     let chars = 0;
     for (const groupId of state.groups.keys()) {
-      for (const record of renewalsOf(state, groupId, dueMs, hasPending)) {
+      for (const record of renewalsOf(state, groupId, dueMs)) {
         records.push(record);
         chars += RECORD_CHARS + groupId.length + (record.kind === 'offsetCommit' ? record.value!.metadata.length : 0);
         if (chars < STEP_CHARS) continue;
@@ -45,12 +43,7 @@ function hasMirroredOffsets(state: GroupState): boolean {
 }
 
 /** Yields the records that restart a group's retention periods in mirror topics, if they began before `dueMs`. */
-function* renewalsOf(
-  state: GroupState,
-  group: string,
-  dueMs: number,
-  hasPending: OffsetStore['hasPending'],
-): Generator<GroupRecord> {
+function* renewalsOf(state: GroupState, group: string, dueMs: number): Generator<GroupRecord> {
   const nowMs = state.clock.now();
   // After the clock has jumped back, a renewed offset would be due again.
   if (nowMs < dueMs) return;
@@ -62,7 +55,7 @@ function* renewalsOf(
       const { offset, leaderEpoch, metadata, topicId, commitTimestampMs, expireTimestampMs } = committed;
       if (commitTimestampMs >= dueMs || expireTimestampMs !== null) continue;
       // The later record wins, so a renewal would discard the offset of an open transaction.
-      if (hasPending(group, topic, partition)) continue;
+      if (state.offsets.hasPending(group, topic, partition)) continue;
       const value = newOffsetCommitValue({ offset, leaderEpoch, metadata, topicId, commitTimestamp: nowMs });
       yield { kind: 'offsetCommit', key: { group, topic, partition }, value };
     }
