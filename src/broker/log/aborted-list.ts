@@ -1,6 +1,7 @@
 /** Builds the list of aborted transactions that comes with the records of a `read_committed` read. */
 import { BATCH_HEADER_BYTES, MAGIC, PRODUCER_ID } from '../../../protocol/records/layout.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';
+import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import type { FetchData } from './fetch-data.ts';
 import { baseOffsetAt, checkedSizeAt } from './segments/batch-walk.ts';
@@ -16,6 +17,8 @@ const MAX_COMPLETE = 500;
  */
 export class AbortedList implements AbortedCollector {
   readonly #records: readonly Buffer[] | undefined;
+  readonly #budget: TurnBudget;
+  readonly #client: string;
   /** Pairs of producer ID and first offset. They become objects only once they are known to be needed. */
   #pairs: number[] = [];
   /** The offset of each producer's first batch in the records. Set when the list becomes long. */
@@ -23,8 +26,14 @@ export class AbortedList implements AbortedCollector {
   #added = 0;
 
   /** @param records undefined if they are not in memory. The list is then unusable if it `isLong` */
-  constructor(records: readonly Buffer[] | undefined) {
+  constructor(records: readonly Buffer[] | undefined, budget: TurnBudget, client = '') {
     this.#records = records;
+    this.#budget = budget;
+    this.#client = client;
+  }
+
+  inTurn<T>(step: () => T): Promise<T> {
+    return this.#budget.call(this.#client, step);
   }
 
   get isLong(): boolean {

@@ -29,10 +29,7 @@ export interface ReadLimits {
   readonly mayStayInFile?: boolean;
   /** Whether a `logEnd` read fails at a hole, as all others do. */
   readonly stopsAtHoles?: boolean;
-  /**
-   * The client to which the read is attributed if the records must be fetched from remote storage. The read counts
-   * against that client's share of resources.
-   */
+  /** The client whose turns and share of resources a remote read, or a search for aborted transactions, uses. */
   readonly client?: string;
 }
 

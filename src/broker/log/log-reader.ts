@@ -34,6 +34,9 @@ type Searched = OffsetAtTimestamp | null | 'remote';
  */
 const MIN_REGION_BYTES = 128 * 1024;
 
+/** The number of segments that a synchronous read checks for aborted transactions. */
+const MAX_CHECKED_SEGMENTS = 8;
+
 export class LogReader {
   readonly #log: LogState;
   readonly #requireRemote: () => RemotePart;
@@ -77,7 +80,7 @@ export class LogReader {
           if (isCorruption(error)) this.#onCorruption(from);
           throw error;
         })
-      : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
+      : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset, limits));
     // Compaction may have removed all records between `from` and the hole.
     if (data.sizeInBytes === 0 && limits.minOneMessage && bound === hole?.from) throw lostIn(name, hole);
     // If the segment was deleted or compacted during the read, its list of aborted transactions is unreliable, so
@@ -117,8 +120,9 @@ export class LogReader {
 
   /** Whether a read starting at `from` may encounter aborted transactions. */
   #mayHaveAborted(from: number): boolean {
+    let checked = 0;
     for (const segment of this.#log.segments.values(this.#log.segments.floor(from)?.[0])) {
-      if (segment.hasTransactions) return true;
+      if (segment.hasTransactions || ++checked > MAX_CHECKED_SEGMENTS) return true;
     }
     return false;
   }
@@ -140,7 +144,7 @@ export class LogReader {
       if (read !== undefined) {
         const { records, nextOffset } = read;
         const buffers = records.length === 0 ? [] : [records];
-        if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset);
+        if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset, limits);
         return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
       }
       // If the segment was compacted or deleted during the read, later segments may be gone too, so start the read
@@ -188,21 +192,34 @@ export class LogReader {
     if (limits.isolation !== 'lastStable') {
       return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: null };
     }
-    const list = await this.#aborted(undefined, from, nextOffset);
+    const list = await this.#aborted(undefined, from, nextOffset, limits);
     // A long list can be shortened only if the records are read.
     if (list.isLong) return undefined;
     return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: list.finish() };
   }
 
-  async #withAborted(records: Buffer[], sizeInBytes: number, from: number, to: number): Promise<FetchData> {
-    const list = await this.#aborted(records, from, to);
+  async #withAborted(
+    records: Buffer[],
+    sizeInBytes: number,
+    from: number,
+    to: number,
+    limits: ReadLimits,
+  ): Promise<FetchData> {
+    const list = await this.#aborted(records, from, to, limits);
     return { records, sizeInBytes, nextOffset: to, abortedTransactions: list.finish() };
   }
 
-  async #aborted(records: Buffer[] | undefined, from: number, to: number): Promise<AbortedList> {
+  async #aborted(
+    records: Buffer[] | undefined,
+    from: number,
+    to: number,
+    { client }: ReadLimits,
+  ): Promise<AbortedList> {
     const base = this.#log.segments.floor(from)?.[0];
-    const list = new AbortedList(records);
+    const list = new AbortedList(records, this.#budget, client);
     await this.#orFail(collectAborted(this.#log.segments.values(base), from, to, list));
+    // If the log was deleted while the search waited, its indexes may have been gone.
+    this.#checkReadable();
     return list;
   }
 

@@ -52,7 +52,8 @@ export class Log {
   readonly #options: LogOptions;
   readonly #state: LogState;
   readonly #appender: Appender;
-  readonly #turnBudget: TurnBudget;
+  /** Limits the time that reads and appends spend on expensive steps in each event loop turn. */
+  readonly turnBudget: TurnBudget;
   readonly #reader: LogReader;
   readonly #shortener: LogShortener;
   readonly #queue: WorkQueue<PendingAppend>;
@@ -77,12 +78,12 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.#state = new LogState(options, loaded);
-    this.#turnBudget = options.turnBudget ?? new TurnBudget(options.clock);
+    this.turnBudget = options.turnBudget ?? new TurnBudget(options.clock);
     this.#reader = new LogReader(
       this.#state,
       () => this.tiered.requireRemote(),
       options.executor,
-      this.#turnBudget,
+      this.turnBudget,
       (offset) => this.reportCorruption(offset),
     );
     this.#shortener = new LogShortener(this.#state, options);
@@ -317,7 +318,7 @@ export class Log {
     const { executor, clock } = this.#options;
     if (executor === undefined || !(isNeeded || mayNeedPreparation(records, config))) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
-    return Preparation.begin(input, { executor, budget: this.#turnBudget, sender }, isNeeded);
+    return Preparation.begin(input, { executor, budget: this.turnBudget, sender }, isNeeded);
   }
 
   // Reading

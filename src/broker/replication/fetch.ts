@@ -439,7 +439,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { fetchMemory } = this.#ports;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
-    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true };
+    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true, client };
     const data = partition.read(wanted.fetchOffset, limits);
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.

@@ -3,8 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { Fetch } from '../../../src/broker/replication/fetch.ts';
 import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
+import { TurnBudget } from '../../../src/common/async/scheduler.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
-import { marker, produced, TOPIC_ID } from '../log/fixture.ts';
+import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, marker, NOW, openLog, produced, TOPIC_ID } from '../log/fixture.ts';
 import { Replicas } from './replicas.ts';
 
 const OPEN = 100;
@@ -61,5 +64,41 @@ describe('aborted transactions', () => {
     const { listed, heldBytes } = await fetchSpanned(300, 1024 ** 2, 400_000);
     expect(heldBytes).toBeGreaterThan(listed * 100);
     expect(listed).toBeLessThanOrEqual(400_000 / 100 + OPEN);
+  });
+});
+
+describe('searches for aborted transactions', () => {
+  it.each([
+    ['transaction indexes', true],
+    ['many segments', false],
+  ])('in %s wait for a later turn once the time is spent, and clients take turns', async (_, hasAborted) => {
+    let nowMs = 0;
+    const turns: (() => void)[] = [];
+    const clock = Object.assign(new SimulatedClock(), {
+      monotonic: () => (nowMs += 10),
+      nextTurn: (run: () => void) => turns.push(run),
+    });
+    const turnBudget = new TurnBudget(clock);
+    const { log } = await openLog({ segmentMs: 1 }, { turnBudget });
+    await append(log, produced(7, 0, ['v'], { isTransactional: hasAborted }));
+    if (hasAborted) await append(log, marker('abort', 7), 'coordinator');
+    else for (let at = 1; at < 20; at++) await append(log, batch(['v'], { timestamp: NOW + 10 * at }));
+    log.updateHighWatermark(log.logEndOffset);
+
+    const served: string[] = [];
+    const reads = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'].map(async (client) => {
+      const data = await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'lastStable', client });
+      served.push(client);
+      return data.abortedTransactions;
+    });
+    await nextTurn();
+    expect(served.length).toBeLessThanOrEqual(1);
+    while (served.length < reads.length) {
+      turns.shift()?.();
+      await nextTurn();
+    }
+    expect(served.at(-1)).toBe('mallory');
+    for (const list of await Promise.all(reads))
+      expect(list).toEqual(hasAborted ? [{ producerId: 7, firstOffset: 0 }] : []);
   });
 });

@@ -31,6 +31,8 @@ type IndexedSegments = Iterable<{ readonly hasTransactions: boolean; transaction
 export interface AbortedCollector {
   /** Is offered an entry of the index. Returns false to end the search. */
   add(index: TransactionIndex, entry: number): boolean;
+  /** Runs a step of the search once the event loop has time for it. A step can visit all segments, or a whole index. */
+  inTurn<T>(step: () => T): Promise<T>;
 }
 
 /**
@@ -43,8 +45,9 @@ export async function collectAborted(
   to: number,
   into: AbortedCollector,
 ): Promise<void> {
-  for (const segment of [...segments]) {
-    if (segment.hasTransactions && (await segment.transactions()).collect(from, to, into)) break;
+  for (const segment of await into.inTurn(() => [...segments].filter((each) => each.hasTransactions))) {
+    const index = await segment.transactions();
+    if (await into.inTurn(() => index.collect(from, to, into))) break;
   }
 }
 

@@ -180,7 +180,7 @@ export class RemoteLog implements RemotePart, ReadSource {
       const { records, nextOffset } = read;
       if (records.length > limits.maxBytes && !limits.minOneMessage) return nothing(from, limits);
       const abortedTransactions =
-        limits.isolation === 'lastStable' ? await this.#aborted(records, from, nextOffset) : null;
+        limits.isolation === 'lastStable' ? await this.#aborted(records, from, nextOffset, limits) : null;
       return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
     }
     // No remote segment covers the offsets up to the local log start offset, because those records were lost in an
@@ -193,8 +193,13 @@ export class RemoteLog implements RemotePart, ReadSource {
    * Finds the aborted transactions. Reads the local indexes first, so that if a local segment is deleted in the
    * meantime, its remote copy is still searched.
    */
-  async #aborted(records: Buffer, from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
-    const list = new AbortedList([records]);
+  async #aborted(
+    records: Buffer,
+    from: number,
+    to: number,
+    { client }: ReadLimits,
+  ): Promise<NonNullable<FetchData['abortedTransactions']>> {
+    const list = new AbortedList([records], this.partition.log.turnBudget, client);
     await this.partition.log.tiered.collectAborted(from, to, list);
     const local = list.added;
     await collectAborted(this.#segmentsFrom(from), from, to, list);
