@@ -6,7 +6,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorOperation } from '../../../protocol/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { TurnBudget } from '../../common/async/scheduler.ts';
+import type { TurnBudget } from '../../common/async/scheduler.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import {
   Appender,
@@ -78,7 +78,7 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.#state = new LogState(options, loaded);
-    this.turnBudget = options.turnBudget ?? new TurnBudget(options.clock);
+    this.turnBudget = this.#state.turnBudget;
     this.#reader = new LogReader(
       this.#state,
       () => this.tiered.requireRemote(),

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { TurnBudget } from '../../../src/common/async/scheduler.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { openLog } from './fixture.ts';
+
+it('yields between slow checks of an unchanged manifest, which need no I/O', async () => {
+  let [nowMs, turns] = [0, 0];
+  const clock = Object.assign(new SimulatedClock(), {
+    monotonic: () => (nowMs += 10),
+    nextTurn: (run: () => void) =>
+      setImmediate(() => {
+        turns++;
+        run();
+      }),
+  });
+  const { log } = await openLog({}, { turnBudget: new TurnBudget(clock) });
+  await Promise.all(Array.from({ length: 10 }, () => log.saveManifest()));
+  expect(turns).toBeGreaterThanOrEqual(9);
+});
