@@ -1,6 +1,7 @@
 import { codec } from '../../../protocol/codec.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { decodeRequestHeader, encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
+import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
 import { apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
 import { type Message, type VersionRange, versionRange } from '../../../protocol/schema/table.ts';
@@ -23,8 +24,10 @@ import type { RequestStats } from './request-stats.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { type Around, type Request, RunningRequest, Served } from './running-request.ts';
 
-/** A request with fewer array elements takes no more memory than any request does, and is not charged for them. */
+/** A Produce or Fetch request with fewer array elements is not charged, which keeps the hot path short. */
 const MIN_CHARGED_ELEMENTS = 32;
+/** What any other request is charged while it waits, besides its elements. Its suspended handler takes up to 10 KB. */
+const WAITING_REQUEST_ELEMENTS = 100;
 
 /** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
 export interface Intercepted<Context = BrokerContext> {
@@ -133,7 +136,8 @@ export class Dispatcher<Context extends ServingContext> {
       return this.#serveLarge(served, header, frame, start, connection, turn, failure);
     }
     const response = this.#serve(served, header, request, 0, frame, connection, turn, failure);
-    const elements = SMALL_REQUEST_ELEMENTS - body.elementsLeft;
+    const movesRecords = apiKey === produceRequest.apiKey || apiKey === fetchRequest.apiKey;
+    const elements = SMALL_REQUEST_ELEMENTS - body.elementsLeft + (movesRecords ? 0 : WAITING_REQUEST_ELEMENTS);
     if (elements < MIN_CHARGED_ELEMENTS || !isPromise(response)) return response;
     return this.#chargeSmall(response, elements, connection, turn);
   }

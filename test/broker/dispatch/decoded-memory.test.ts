@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { encodeRequest } from '../../../protocol/frames.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
 import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
 import type { ServingContext } from '../../../src/broker/handlers/context.ts';
@@ -14,7 +15,7 @@ import { ANONYMOUS } from '../../../src/common/security/principal.ts';
 /** A dispatcher whose requests are parked until `finish` is called. It does all its work in microtasks. */
 function parking() {
   const parked: { readonly name: string; readonly finish: () => void }[] = [];
-  const handlers = [PRODUCE, FETCH].map((api) => ({
+  const handlers = [PRODUCE, FETCH, API_VERSIONS].map((api) => ({
     request: api[0],
     response: api[1],
     access: 'byHandler',
@@ -30,16 +31,17 @@ function parking() {
   let holds = 0;
   const send = (
     clientHost: string,
-    api: 'produce' | 'fetch',
+    api: 'produce' | 'fetch' | 'other',
     elements: number,
     connection = new LocalConnection({ clientHost } as LocalClientIdentity),
   ) => {
     const turn = Object.assign(new LocalTurn(connection), { holdNext: () => void holds++ });
     const header = { apiVersion: 12, correlationId: 1, clientId: `${clientHost} ${api}` };
-    const frame =
-      api === 'fetch'
-        ? encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) })
-        : encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) });
+    const frame = {
+      fetch: () => encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) }),
+      produce: () => encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) }),
+      other: () => encodeRequest(API_VERSIONS[0], { ...header, apiVersion: 0 }, {}),
+    }[api]();
     return dispatcher.dispatch(frame, connection, turn);
   };
   const names = async () => {
@@ -87,6 +89,18 @@ test('a client with many elements in parked small requests loses pipelining unti
   for (const { finish } of parked) finish();
   await Promise.all(responses);
   void send('10.0.0.1', 'fetch', 2000);
+  expect(holds()).toBe(1);
+});
+
+test('a client with thousands of parked requests loses pipelining, even if they have no elements', async () => {
+  const { send, parked, holds } = parking();
+  const responses = Array.from({ length: 5000 }, () => send('10.0.0.1', 'other', 0));
+  expect(holds()).toBe(0);
+  responses.push(send('10.0.0.1', 'other', 0), send('10.0.0.2', 'other', 0));
+  expect(holds()).toBe(1);
+  for (const { finish } of parked) finish();
+  await Promise.all(responses);
+  void send('10.0.0.1', 'other', 0);
   expect(holds()).toBe(1);
 });
 
