@@ -40,13 +40,14 @@ export const alterShareGroupOffsets = handler({
       });
       return { topicName, topicId: topic?.id, partitions, rejections };
     });
-    const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, poolClientOf(context));
+    const client = poolClientOf(context);
+    const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, client, context.discardSignal());
     for (const { topicId = '', partitions, rejections } of checked) {
       for (const [at, { partitionIndex: partition, startOffset, states }] of partitions.entries()) {
         if (states.length === 0 || rejections[at] !== undefined || failures.get(topicId)?.has(partition)) continue;
         const key = { groupId, topicId, partition };
         rejections[at] = await broker.shares
-          .importStates(key, startOffset, states, poolClientOf(context))
+          .importStates(key, startOffset, states, client)
           .then(() => undefined, toKafkaError);
       }
     }

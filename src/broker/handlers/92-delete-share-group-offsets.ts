@@ -23,7 +23,7 @@ export const deleteShareGroupOffsets = handler({
     const topicIds = requested.flatMap(({ topicId, isAllowed }) =>
       isAllowed && topicId !== undefined ? [topicId] : [],
     );
-    const errors = await broker.groups.share.deleteOffsets(groupId, topicIds);
+    const errors = await broker.groups.share.deleteOffsets(groupId, topicIds, context.discardSignal());
     const responses = requested.map(({ topicName, topicId, isAllowed }) => {
       if (!isAllowed) {
         const { errorCode, message } = topicForbidden(topicName);

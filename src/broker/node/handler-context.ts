@@ -167,6 +167,6 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     waitingCounts: new FairPool(WAITING_COUNTS_BYTES),
     image: () => parts.metadata.image(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
-    forward: (api, request, context) => channel.forward(api, request, context),
+    forward: (api, request, context) => channel.forward(api, request, context, context.discardSignal()),
   };
 }

@@ -17,11 +17,12 @@ import { ASSIGN_REPLICAS_TO_DIRS } from '../../../protocol/schema/73-assign-repl
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Api } from '../../client/broker-connection.ts';
+import { Lines } from '../../common/async/lines.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { CloseConnection } from '../handlers/handler.ts';
-import type { RequestContext } from '../handlers/request-context.ts';
+import { poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import type { AlteredTopic, PartitionAlterations } from '../metadata/control/alter-partition.ts';
 import type {
   AssignedReplica,
@@ -49,6 +50,8 @@ type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'c
 
 /** The timeout for requests to the controller, which is the same as in Kafka. */
 const REQUEST_TIMEOUT_MS = 60_000;
+/** How many forwarded requests of one client are on their way at a time. Only the others can still be dropped. */
+const MAX_FORWARDED = 64;
 
 /**
  * Each type of traffic has its own connection, to avoid head-of-line blocking. The `own` connection carries all of the
@@ -59,6 +62,7 @@ type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
 export class ControllerChannel {
   readonly #options: ControllerChannelOptions;
   readonly #controller: ActiveController;
+  readonly #forwarded = new Lines(MAX_FORWARDED);
 
   constructor(options: ControllerChannelOptions) {
     this.#options = options;
@@ -68,14 +72,19 @@ export class ControllerChannel {
   /**
    * Forwards a client request to the controller, with the client's principal and address. Resolves once the changes are
    * visible on this broker.
+   * @param signal drops the request if it is still waiting behind the client's earlier ones
    */
   async forward<Req extends Message, Res extends Message>(
     [requestSchema, responseSchema]: readonly [Req, Res],
     request: Encodable<Req>,
     context: ForwardedContext,
+    signal?: AbortSignal,
   ): Promise<Decoded<Res>> {
-    const envelope = envelopeOf(requestSchema, request, context);
-    const response = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
+    const sinceMs = this.#options.clock.monotonic();
+    const response = await this.#forwarded.run(poolClientOf(context), signal, () => {
+      const timeoutMs = Math.max(0, REQUEST_TIMEOUT_MS - Math.round(this.#options.clock.monotonic() - sinceMs));
+      return this.#controller.send('forwarded', ENVELOPE, envelopeOf(requestSchema, request, context), timeoutMs);
+    });
     if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
       // Close the connection so that the client reconnects and renegotiates API versions.
       throw new CloseConnection(`the active controller does not support ${requestSchema.name} ${context.apiVersion}`);

@@ -20,14 +20,14 @@ export class Lines {
    * Calls `work` in its turn among the tasks of the same key, and synchronously if it need not wait. If the signal
    * is aborted first, rejects with its reason.
    */
-  async run<T>(key: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    signal.throwIfAborted();
+  async run<T>(key: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    signal?.throwIfAborted();
     const line = this.#lines.get(key) ?? { running: 0, waiting: new Set() };
     this.#lines.set(key, line);
     if (line.running < this.#width) line.running++;
     else await turnIn(line.waiting, signal);
     try {
-      signal.throwIfAborted();
+      signal?.throwIfAborted();
       return await work();
     } finally {
       const [next] = line.waiting;
@@ -37,18 +37,18 @@ export class Lines {
   }
 }
 
-function turnIn(line: Set<() => void>, signal: AbortSignal): Promise<void> {
+function turnIn(line: Set<() => void>, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
     const begin = (): void => {
       line.delete(begin);
-      signal.removeEventListener('abort', leave);
+      signal?.removeEventListener('abort', leave);
       resolve();
     };
     const leave = (): void => {
       line.delete(begin);
-      reject(signal.reason);
+      reject(signal?.reason);
     };
     line.add(begin);
-    signal.addEventListener('abort', leave, { once: true });
+    signal?.addEventListener('abort', leave, { once: true });
   });
 }

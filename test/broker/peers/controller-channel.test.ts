@@ -175,3 +175,31 @@ describe('a forwarded client request', () => {
     },
   );
 });
+
+describe("a client's forwarded requests", () => {
+  const forward = ({ channel }: Controllers, name: string, signal?: AbortSignal) => {
+    const principal = { type: 'User', name, tokenAuthenticated: false };
+    const context = { apiVersion: 6, correlationId: 1, clientId: name, clientHost: '/10.0.0.1', principal };
+    return channel.forward([deleteTopicsRequest, deleteTopicsResponse], {}, context, signal);
+  };
+
+  it("wait behind its first 64, without delaying another client's, and are dropped when it has gone", async () => {
+    const controllers = new Controllers({ 1: () => NEVER });
+    const gone = new AbortController();
+    const dropped: unknown[] = [];
+    for (let i = 0; i < 70; i++) forward(controllers, 'zoe', gone.signal).catch((reason) => dropped.push(reason));
+    void forward(controllers, 'max');
+    await new Promise(setImmediate);
+    expect(controllers.asked).toHaveLength(65);
+    gone.abort('gone');
+    await new Promise(setImmediate);
+    expect(dropped).toEqual(Array(6).fill('gone'));
+  });
+
+  it('all time out after a minute without a controller, including those that waited', async () => {
+    const controllers = new Controllers({});
+    controllers.active = undefined;
+    const errors = Array.from({ length: 65 }, () => forward(controllers, 'zoe').catch(({ error }) => error));
+    expect(await controllers.time.finish(Promise.all(errors), 61_000)).toEqual(Array(65).fill('REQUEST_TIMED_OUT'));
+  });
+});

@@ -210,6 +210,25 @@ it('altering offsets waits for a pending initialization and uses a higher state 
   expect([await alteration, calls()]).toEqual([new Map(), ['initialize jobs-0 in 3 at 5']]);
 });
 
+it('a waiting change of offsets is dropped as soon as its client has gone', async () => {
+  const { fixture, share, calls } = await start(1);
+  const release = hold(fixture);
+  const gone = new AbortController();
+  const alter = (offset: number) =>
+    share.alterOffsets(GROUP, new Map([[JOBS, new Map([[0, offset]])]]), 'client', gone.signal);
+  const started = alter(5);
+  const dropped: unknown[] = [];
+  for (const change of [alter(6), share.deleteOffsets(GROUP, [JOBS], gone.signal)]) {
+    change.catch((reason) => dropped.push(reason));
+  }
+  await settled();
+  gone.abort('gone');
+  await settled();
+  expect(dropped).toEqual(['gone', 'gone']);
+  await release();
+  expect([await started, calls()]).toEqual([new Map(), [expect.stringMatching(/^initialize .* at 5$/)]]);
+});
+
 it('a recreated topic is treated as a new topic', async () => {
   const { fixture, share, beat, calls } = await start(1);
   await beat();

@@ -4,7 +4,7 @@
  * Methods reject with a `KafkaError` if the whole request fails.
  */
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
-import { KeyedMutex } from '../../../../common/async/mutex.ts';
+import { Lines } from '../../../../common/async/lines.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { rethrowForHeartbeat } from '../../runtime/errors.ts';
@@ -46,7 +46,7 @@ export type Failures = Map<string, Map<number, KafkaError>>;
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
   /** Ensures that only one share state change runs at a time for each group. */
-  readonly #changes = new KeyedMutex();
+  readonly #changes = new Lines();
 
   constructor(options: ShareGroupsOptions) {
     this.#options = options;
@@ -61,8 +61,8 @@ export class ShareGroups {
     const { groupId } = request;
     const beat = (state: GroupState) => shareHeartbeat(state, request, client);
     const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer).catch(rethrowForHeartbeat);
-    if (outcome.needsState && !this.#changes.isLocked(groupId))
-      void this.#changes.run(groupId, () => this.#initializeNew(groupId, payer));
+    if (outcome.needsState && !this.#changes.isBusy(groupId))
+      void this.#changes.run(groupId, undefined, () => this.#initializeNew(groupId, payer));
     return outcome.response;
   }
 
@@ -81,9 +81,10 @@ export class ShareGroups {
 
   /**
    * Sets the start offsets of existing partitions for an empty or new group, and discards their in-flight record state.
+   * @param signal drops the change if it is still waiting for the group's earlier ones
    */
-  alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string): Promise<Failures> {
-    return this.#changes.run(groupId, async () => {
+  alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string, signal?: AbortSignal): Promise<Failures> {
+    return this.#changes.run(groupId, signal, async () => {
       const begin = (state: GroupState) => beginAlteration(state, groupId, startOffsets);
       return this.#initialize(
         groupId,
@@ -96,9 +97,14 @@ export class ShareGroups {
   /**
    * Deletes an empty group's share state for the given topics. Resolves with one entry for each topic that had state:
    * null on success, or the error on failure.
+   * @param signal see `alterOffsets`
    */
-  deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<Map<string, KafkaError | null>> {
-    return this.#changes.run(groupId, async () => {
+  deleteOffsets(
+    groupId: string,
+    topicIds: readonly string[],
+    signal?: AbortSignal,
+  ): Promise<Map<string, KafkaError | null>> {
+    return this.#changes.run(groupId, signal, async () => {
       const errors = await this.#deleteState(groupId, topicIds);
       const done = new Set([...errors.keys()].filter((topicId) => errors.get(topicId) === null));
       await this.#options.write(groupId, 'share-state-deleted', (state) => endDeletion(state, groupId, done));
@@ -111,7 +117,7 @@ export class ShareGroups {
    * retried.
    */
   delete(groupId: string): Promise<void> {
-    return this.#changes.run(groupId, async () => {
+    return this.#changes.run(groupId, undefined, async () => {
       for (const error of (await this.#deleteState(groupId, null)).values()) if (error !== null) throw error;
       await this.#options.write(groupId, 'delete-group', (state) => deleteGroup(state, groupId));
     });
