@@ -35,7 +35,10 @@ export interface HttpContext {
    * user, the client's network.
    */
   poolClientOf(request: FastifyRequest): string;
-  /** The executor for the request's jobs. Their input must be charged to the client until they end. */
+  /**
+   * The executor for the request's jobs, which are cancelled when its connection closes. Their input must be charged to
+   * the client until they end.
+   */
   executorOf(request: FastifyRequest): ClientExecutor;
   /**
    * Returns an in-process Kafka client that acts as the request's user. The client is closed when the HTTP connection

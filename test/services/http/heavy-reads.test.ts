@@ -2,7 +2,8 @@
  * Tests the read limits of ADR 0064 by checking how much work a read does. How long other clients have to wait is
  * measured separately, by the `fairness` suite.
  */
-import { expect, test, vi } from 'vitest';
+import { connect } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import type { NewRecord } from '../../../protocol/records/record.ts';
@@ -163,6 +164,27 @@ test('a read decodes only one chunk of records per event loop turn', async () =>
   const { records } = await read(Buffer.concat(new Array(30).fill(buildBatch([record('', 1000)]))));
   expect(records).toHaveLength(30);
   expect(turns).toBeGreaterThanOrEqual(30);
+});
+
+test('the conversion of a large message is cancelled when its client disconnects', async () => {
+  const http = await holding([record('x'.repeat(100_000))], 1, 'none');
+  const { executor } = http.broker;
+  const run = executor.run.bind(executor);
+  const socket = connect(http.httpPort, '127.0.0.1');
+  let isCancelled = false;
+  const spy = vi.spyOn(executor, 'run').mockImplementation((job, input, options) => {
+    if (job.name !== 'message-text') return run(job, input, options);
+    socket.resetAndDestroy();
+    return new Promise((_, reject) => {
+      options?.signal?.addEventListener('abort', () => {
+        isCancelled = true;
+        reject(options.signal?.reason);
+      });
+    });
+  });
+  onTestFinished(() => spy.mockRestore());
+  socket.write('GET /consume?topic=t HTTP/1.1\r\nhost: localhost\r\n\r\n');
+  await eventually(() => expect(isCancelled).toBe(true));
 });
 
 test('every API serializes large messages in a worker thread and small messages inline', async () => {

@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
@@ -35,6 +36,18 @@ import { Origins } from './origins.ts';
 
 function isBroker(node: NodeFacade): node is BrokerFacade {
   return 'localClient' in node;
+}
+
+const closeSignals = new WeakMap<Socket, AbortSignal>();
+
+/** Aborted when the connection closes. Unlike `abortSignalOf`, it lets requests finish during a graceful shutdown. */
+function closeSignalOf(socket: Socket): AbortSignal {
+  if (socket.destroyed) return AbortSignal.abort();
+  return getOrInsert(closeSignals, socket, () => {
+    const closed = new AbortController();
+    socket.once('close', () => closed.abort());
+    return closed.signal;
+  });
 }
 
 export interface HttpServerOptions {
@@ -138,7 +151,10 @@ export class HttpServer {
       poolClientOf,
       executorOf(request) {
         const client = poolClientOf(request);
-        return { runForClient: (job, input) => broker.executor.run(job, input, { client }) };
+        const { socket } = request;
+        return {
+          runForClient: (job, input) => broker.executor.run(job, input, { client, signal: closeSignalOf(socket) }),
+        };
       },
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
       newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
