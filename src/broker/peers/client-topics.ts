@@ -10,13 +10,15 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { ClientTopicCreation, FailedCreation } from '../handlers/context.ts';
-import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
+import { contextWithin, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { ControllerChannel } from './controller-channel.ts';
 
 /** The CreateTopics version to send. Every KRaft controller supports it. */
 const VERSION = 7;
 const TIMEOUT_MS = 30_000;
+/** How many requests of one client may be in flight. Its further topics are left to later heartbeats. */
+const MAX_REQUESTS = 8;
 const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
 /** The estimated size of a cached failure, excluding its strings. */
 const FAILURE_BYTES = 200;
@@ -27,6 +29,8 @@ export class ClientTopics implements ClientTopicCreation {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
   readonly #inFlight = new Set<string>();
+  /** The number of requests in flight, by client. */
+  readonly #requests = new Map<string, number>();
   /** Recent creation failures, by topic name. */
   readonly #failures = new LRUCache<string, FailedCreation & { readonly untilMs: number }>({
     maxSize: MAX_FAILURES_BYTES,
@@ -52,8 +56,15 @@ export class ClientTopics implements ClientTopicCreation {
   }
 
   async #createAll(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): Promise<void> {
+    const client = poolClientOf(context);
+    const earlier = this.#requests.get(client) ?? 0;
+    if (earlier >= MAX_REQUESTS) return;
+    this.#requests.set(client, earlier + 1);
     for (const { name } of topics) this.#inFlight.add(name);
     const failures = await this.#send(topics, context);
+    const others = this.#requests.get(client)! - 1;
+    if (others === 0) this.#requests.delete(client);
+    else this.#requests.set(client, others);
     for (const { name } of topics) {
       this.#inFlight.delete(name);
       this.#failures.delete(name);
