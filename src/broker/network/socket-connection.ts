@@ -134,11 +134,14 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#lastActiveMs = this.#ports.scheduler.begin();
   }
 
-  /** Starts requests, sends responses, and decides whether to continue reading. */
-  turn(): void {
+  /**
+   * Starts requests, sends responses, and decides whether to continue reading.
+   * @param hasYielded whether the connection has just waited in the scheduler, which entitles it to one request
+   */
+  turn(hasYielded = false): void {
     if (this.#isOver) return;
     this.#sender.cork();
-    const next = this.#startRequests();
+    const next = this.#startRequests(hasYielded);
     this.#sender.uncork();
     if (this.#isOver) return;
     const { failure } = this.#sender;
@@ -160,14 +163,18 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
    * Passes buffered requests to the handler and returns the next read state. The state is `reading` if every fully
    * received request has been started.
    */
-  #startRequests(): 'reading' | 'blocked' | 'yielding' {
+  #startRequests(hasYielded: boolean): 'reading' | 'blocked' | 'yielding' {
     if (this.#reader.state === 'yielding') return 'yielding';
-    const endMs = this.#lastActiveMs + TURN_MS;
+    const { clock, scheduler } = this.#ports;
+    const { client } = this.#reader;
+    const beganMs = this.#lastActiveMs;
+    let nowMs = beganMs;
+    // A connection that is out of memory has no complete request.
+    const mustWait = scheduler.isSpent(client) && !hasYielded && this.#reader.state !== 'out-of-memory';
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Check for buffered data first. There is usually none, in which case the cost of reading the clock is avoided.
-      const hasMore = !isFirst && this.#reader.hasMore;
-      if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
+      const isOver = isFirst ? mustWait : nowMs >= beganMs + TURN_MS;
+      if (isOver && this.#reader.hasMore) return 'yielding';
       let frame: Buffer | null;
       try {
         frame = this.#reader.next();
@@ -178,6 +185,9 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       }
       if (frame === null) return 'reading';
       const endsLater = this.#start(frame);
+      const startedMs = nowMs;
+      nowMs = clock.monotonic();
+      scheduler.charge(client, nowMs - startedMs);
       if (this.#isOver) return 'blocked';
       // Yield to other connections, because the handler's asynchronous work also counts against this connection's time
       // slice.
@@ -214,7 +224,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       if (this.#isOver) return;
       this.#reader.pause('blocked');
       this.beginTurn();
-      this.turn();
+      this.turn(true);
     });
   }
 

@@ -15,6 +15,12 @@ import type { Clock } from '../platform/clock.ts';
  */
 export const TURN_MS = 0.5;
 
+/**
+ * How long all connections of one client may take in one event loop turn. A small request can be slow, because it works
+ * on a large session or group, and `TURN_MS` alone would allow one of those per connection.
+ */
+const CLIENT_MS_PER_TURN = 50;
+
 /** The classes of queued work, and how many items of each class run per event loop turn. */
 const PARTS_PER_TURN = {
   /** Time slices of large requests, and requests from a connection that has a backlog. Each item takes `TURN_MS`. */
@@ -34,9 +40,13 @@ export type WorkClass = keyof typeof PARTS_PER_TURN;
 
 /** Schedules work fairly on the event loop. All work on the same event loop should use the same scheduler. */
 export class Scheduler {
+  /** For requests that continue after a wait, because one event can end the waits of any number of them. */
+  readonly resumed: TurnBudget;
   readonly #clock: Clock;
   readonly #onBegin: (nowMs: number) => void;
   readonly #lines: ReadonlyMap<string, WorkQueue>;
+  /** How long each client's slow requests have taken in this event loop turn. */
+  readonly #spentMs = new Map<string, number>();
 
   /**
    * @param onBegin called with the monotonic time whenever the broker starts or resumes processing a client's requests
@@ -44,6 +54,7 @@ export class Scheduler {
   constructor(clock: Clock, onBegin: (nowMs: number) => void = () => {}) {
     this.#clock = clock;
     this.#onBegin = onBegin;
+    this.resumed = new TurnBudget(clock);
     this.#lines = new Map(Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new WorkQueue(clock, parts)]));
   }
 
@@ -60,6 +71,18 @@ export class Scheduler {
     const nowMs = this.#clock.monotonic();
     this.#onBegin(nowMs);
     return nowMs;
+  }
+
+  /** Charges a client for the time that one of its connections has taken to start requests. */
+  charge(client: string, tookMs: number): void {
+    if (tookMs < 2 * TURN_MS) return;
+    if (this.#spentMs.size === 0) this.#clock.nextTurn(() => this.#spentMs.clear());
+    this.#spentMs.set(client, (this.#spentMs.get(client) ?? 0) + tookMs);
+  }
+
+  /** Whether the client's connections must yield before they start further requests. */
+  isSpent(client: string): boolean {
+    return this.#spentMs.size > 0 && (this.#spentMs.get(client) ?? 0) >= CLIENT_MS_PER_TURN;
   }
 
   /**
