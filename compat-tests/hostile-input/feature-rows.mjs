@@ -228,8 +228,55 @@ export function featureRows(corpus) {
       });
     };
   };
+  /** Builds a session of nonexistent partitions, and queues empty requests for it behind long polls. */
+  const largeSession = (api) => async (target, topic) => {
+    const { topicId } = (await target.request('Metadata', 12, { topics: [{ name: topic }] })).topics[0];
+    const version = api === 'Fetch' ? 11 : 1;
+    const decode = (frame) => corpus.decodeResponse(messageNamed(`${api}Response`), version, frame);
+    const fetchOf = (name, count) => [{ topic: name, partitions: times(count, (partition) => ({ partition })) }];
+    const poll = framed('Fetch', 11, { maxWaitMs: 60_000, minBytes: 1e6, topics: fetchOf(topic, 1) });
+    return async (user) => {
+      const send = (frames, end) => exchange(target.ports.broker, user, frames, undefined, end);
+      let [sessionId, epoch] = [0, 0];
+      const next = (count) => {
+        const shared = [{ topicId, partitions: times(count, (partitionIndex) => ({ partitionIndex })) }];
+        const body =
+          api === 'Fetch'
+            ? { sessionId, sessionEpoch: epoch, topics: fetchOf(`missing${epoch}`, count) }
+            : { groupId: 'g', memberId: 'm', shareSessionEpoch: epoch, maxRecords: 1, topics: shared };
+        epoch++;
+        return framed(api, version, body);
+      };
+      const flood = (connections) =>
+        send([poll], async (socket) => {
+          for (let i = 0; i < 60; i++) {
+            socket.write(next(0));
+            await sleep(40);
+          }
+          if (connections > 1) await flood(connections - 1);
+        });
+      // A share session ends with the connection that opened it.
+      if (api === 'ShareFetch') await send([next(20_000)], (socket) => once(socket, 'readable').then(() => flood(8)));
+      else {
+        for (let round = 0; round < 10; round++) {
+          const response = decode((await send([next(19_000)]))[0]);
+          if (response.errorCode !== 0) {
+            epoch = 0;
+            ({ sessionId } = decode((await send([next(19_000)]))[0]));
+            break;
+          }
+          ({ sessionId } = response);
+        }
+        await flood(8);
+      }
+      epoch = 0;
+      return [errorName(decode((await send([next(1)]))[0]).errorCode)];
+    };
+  };
 
   return [
+    row('sessions: empty Fetch requests', 'NONE', largeSession('Fetch')),
+    row('sessions: empty ShareFetch requests', 'NONE', largeSession('ShareFetch')),
     row('time lookups: pipelined', 'NONE', timeLookups(false, 1)),
     row('time lookups: pipelined and reset', 'NONE', timeLookups(true, 1)),
     row('time lookups: 300 partitions', 'NONE', timeLookups(false, 300)),

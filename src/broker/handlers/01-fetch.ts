@@ -1,7 +1,7 @@
 /** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic IDs, KIP-595 divergence). */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
-import { CONSUMER_REPLICA_ID, IsolationLevel, SOFTWARE_NAME } from '../../../protocol/constants.ts';
+import { CONSUMER_REPLICA_ID, INVALID_SESSION_ID, IsolationLevel, SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
@@ -12,7 +12,7 @@ import type { Isolation } from '../log/log.ts';
 import { closestReplica } from '../replication/closest-replica.ts';
 import { Fetch, type FetchReads } from '../replication/fetch.ts';
 import { FOLLOWERS } from '../replication/fetch-memory.ts';
-import type { FetchContext } from '../replication/fetch-session.ts';
+import { type FetchContext, MAX_FETCH_PARTITIONS } from '../replication/fetch-session.ts';
 import type { Partition } from '../replication/partition.ts';
 import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
 import { checkTopicAccess, mayActAsNode } from './access/access.ts';
@@ -40,9 +40,8 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // This threshold is far above the number of partitions on any real broker. A fetch request that reaches it
-      // receives an immediate response and does not use a fetch session.
-      fromElements: 20_000,
+      // A fetch request of this size receives an immediate response and does not use a fetch session.
+      fromElements: MAX_FETCH_PARTITIONS,
       prepare: (request, share) => ({
         ...request,
         sessionId: 0,
@@ -57,41 +56,14 @@ export const fetch = handler({
   handle(request, context, broker) {
     const session = broker.fetchSessions.context(sessionRequest(request, context, broker));
     if (session.errorCode !== ErrorCode.NONE) return { errorCode: session.errorCode };
-    const { config } = broker;
-    const replicaId = replicaIdOf(request);
-    const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
-    const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
-    const options = {
-      // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
-      client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
-      maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
-      minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
-      maxBytes,
-      isolation: isolationOf(request),
-      follower:
-        replicaId < 0
-          ? undefined
-          : {
-              brokerId: replicaId,
-              brokerEpoch: request.replicaState.replicaEpoch,
-              isSamsa: context.session.softwareName === SOFTWARE_NAME,
-            },
-      throttle: replicaId < 0 ? undefined : broker.replicas.throttles.leader,
-      readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
-      closestReplica: closestReplicaTo(request, context, broker),
-      // Older Fetch versions do not support zstd, so records must be read into memory to check their codec.
-      mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
-      find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
+    const turn = session.sessionId === INVALID_SESSION_ID || context.responseTurn();
+    if (!(turn instanceof Promise)) return turn ? startFetch(request, session, context, broker) : null;
+    // A request of a few bytes stands for its whole session, so it must hold nothing of it while it waits for its turn.
+    const readLate = async (): Promise<HandlerResponse | null> => {
+      const errorCode = session.recheck();
+      return errorCode === ErrorCode.NONE ? startFetch(request, session, context, broker) : { errorCode };
     };
-    const reads = new Fetch(session.partitions, options, context, broker).start();
-    const response = (found: FetchReads): HandlerResponse | null => {
-      if (found === null) return null;
-      const isThrottled = quota !== null && !quota.mayFetch(bytesOf(found));
-      return isThrottled ? { sessionId: session.sessionId } : responseOf(found, request, session, context, broker);
-    };
-    if (!(reads instanceof Fetch)) return response(reads);
-    session.waits(() => reads.endWait());
-    return reads.then(response);
+    return turn.then((isHere) => (isHere ? broker.scheduler.resumed.call(poolClientOf(context), readLate) : null));
   },
 
   failed({ topics }, { errorCode }, { apiVersion }) {
@@ -109,6 +81,44 @@ export const fetch = handler({
     return { errorCode, responses };
   },
 });
+
+function startFetch(request: Request, session: FetchContext, context: RequestContext, broker: BrokerContext) {
+  const { config } = broker;
+  const replicaId = replicaIdOf(request);
+  const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
+  const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
+  const options = {
+    // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
+    client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
+    maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
+    minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
+    maxBytes,
+    isolation: isolationOf(request),
+    follower:
+      replicaId < 0
+        ? undefined
+        : {
+            brokerId: replicaId,
+            brokerEpoch: request.replicaState.replicaEpoch,
+            isSamsa: context.session.softwareName === SOFTWARE_NAME,
+          },
+    throttle: replicaId < 0 ? undefined : broker.replicas.throttles.leader,
+    readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
+    closestReplica: closestReplicaTo(request, context, broker),
+    // Older Fetch versions do not support zstd, so records must be read into memory to check their codec.
+    mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
+    find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
+  };
+  const reads = new Fetch(session.partitions, options, context, broker).start();
+  const response = (found: FetchReads): HandlerResponse | null => {
+    if (found === null) return null;
+    const isThrottled = quota !== null && !quota.mayFetch(bytesOf(found));
+    return isThrottled ? { sessionId: session.sessionId } : responseOf(found, request, session, context, broker);
+  };
+  if (!(reads instanceof Fetch)) return response(reads);
+  session.waits(() => reads.endWait());
+  return reads.then(response);
+}
 
 /**
  * Estimates the response size in bytes: the size of the records and aborted transactions, plus an overhead for each

@@ -72,9 +72,11 @@ export const shareFetch = handler({
       ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
     if (epoch === FINAL_EPOCH) broker.shares.sessions.close(session, true);
-    // If a later request has arrived on the session, do not wait for records, since that would block the later request.
-    const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
-    const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
+    // A request of a few bytes stands for its whole session, so it must hold nothing of it while it waits for its turn.
+    const turn = session.isOpen && !isRenewAck && context.responseTurn();
+    const fetch = () => fetchAll(session, { deadlineMs, nextEpoch, ...request }, context, broker);
+    const mayFetch = turn instanceof Promise ? await turn : turn;
+    const fetched = mayFetch ? await broker.scheduler.resumed.call(session.client, fetch) : undefined;
     const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_TURN;
     const response = responseOf(session, fetched, acknowledged, context, broker);
     if (hasManyResults) await broker.scheduler.slices().pause();
@@ -136,15 +138,15 @@ function pause(timeoutMs: number, context: RequestContext, { parked }: BrokerCon
 
 async function fetchAll(
   session: ShareSession,
-  request: Request & { readonly deadlineMs: number },
+  request: Request & { readonly deadlineMs: number; readonly nextEpoch: number },
   context: RequestContext,
   broker: BrokerContext,
 ): Promise<Fetched> {
-  const { maxRecords, maxBytes, minBytes, batchSize, shareSessionEpoch } = request;
+  const { maxRecords, maxBytes, minBytes, batchSize, shareSessionEpoch, nextEpoch } = request;
   const fetched: Fetched = new Map();
   const wanted = new Map<SharePartition, SessionPartition>();
-  let { deadlineMs } = request;
-  const { epoch } = session;
+  // If a later request has arrived on the session, do not wait for records, since that would block the later request.
+  let deadlineMs = session.epoch === nextEpoch ? request.deadlineMs : 0;
   for (const each of [...session.partitions.values()]) {
     try {
       const topic = readableTopic(each, context, broker);
@@ -159,7 +161,7 @@ async function fetchAll(
       if (fetched.size % ERRORS_PER_TURN !== 0) continue;
       await broker.scheduler.slices().pause();
       // Leave the remaining partitions to the next fetch if the session has moved on in the meantime.
-      if (!session.isOpen || session.epoch !== epoch) return fetched;
+      if (!session.isOpen || session.epoch !== nextEpoch) return fetched;
     }
   }
   if (wanted.size === 0) return fetched;

@@ -47,7 +47,13 @@ export interface FetchContext {
   readonly errorCode: number;
   /** The session ID to put in the response if `settle` is not called. It is 0 unless the fetch is incremental. */
   readonly sessionId: number;
+  /** An incremental fetch copies its session when this is first read, so read it only once the fetch can run. */
   readonly partitions: readonly FetchPartition[];
+  /**
+   * The error for an incremental fetch whose session has ended or received another request in the meantime, and
+   * otherwise NONE.
+   */
+  recheck(): number;
   /**
    * Registers a fetch that is waiting for records. If a follower sends the session's next request in the meantime,
    * `end` is called so that the new request does not have to queue behind the waiting one.
@@ -74,6 +80,11 @@ const MAX_BYTES = 128 * 1024 * 1024;
  * name.
  */
 const PARTITION_BYTES = 500;
+/**
+ * The most partitions that a fetch reads in one step, and so the most that a consumer's session may have. It is far
+ * above the number of partitions on any real broker.
+ */
+export const MAX_FETCH_PARTITIONS = 20_000;
 
 /**
  * Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. A consumer that exceeds
@@ -126,6 +137,7 @@ export class FetchSessionCache {
       errorCode: ErrorCode.NONE,
       sessionId: INVALID_SESSION_ID,
       partitions: request.partitions,
+      recheck: noError,
       waits: () => {},
       settle: (outcomes) => {
         const session = this.#create(request);
@@ -167,37 +179,18 @@ export class FetchSessionCache {
       this.#remove(session);
       return sessionless([]);
     }
-    if (addedBytes !== 0 && session.owner !== FOLLOWERS) {
-      if (!this.#memory.tryTake(session.owner, addedBytes)) {
+    if (session.owner !== FOLLOWERS) {
+      const hasRoom = addedBytes === 0 || this.#memory.tryTake(session.owner, addedBytes);
+      if (hasRoom) session.bytes += addedBytes;
+      if (!hasRoom || session.partitions.size > MAX_FETCH_PARTITIONS) {
         this.#remove(session);
         return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
       }
-      session.bytes += addedBytes;
     }
     session.epoch = nextSessionEpoch(session.epoch);
     session.lastUsedMs = this.#clock.monotonic();
     session.endWait = undefined;
-    const expectedEpoch = session.epoch;
-    const cached = [...session.partitions.values()];
-    return {
-      errorCode: ErrorCode.NONE,
-      sessionId: session.id,
-      partitions: cached.map(({ request }) => request),
-      waits: (end) => {
-        session.endWait = end;
-      },
-      settle: (outcomes) => {
-        if (session.epoch !== expectedEpoch) {
-          return {
-            errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
-            sessionId: INVALID_SESSION_ID,
-            send: outcomes.map(() => false),
-          };
-        }
-        const send = cached.map((partition, i) => updateCached(session, partition, outcomes[i]!));
-        return { errorCode: ErrorCode.NONE, sessionId: session.id, send };
-      },
-    };
+    return new IncrementalFetch(session);
   }
 
   #create(request: FetchSessionRequest): FetchSession | undefined {
@@ -228,6 +221,8 @@ export class FetchSessionCache {
     this.#sessions.delete(session.id);
     this.#slots.release(session.owner);
     this.#memory.release(session.owner, session.bytes);
+    // A waiting fetch may still refer to the session, which is no longer charged to anyone.
+    session.partitions.clear();
   }
 
   #newId(): number {
@@ -270,6 +265,53 @@ export class FetchSessionCache {
   }
 }
 
+class IncrementalFetch implements FetchContext {
+  readonly errorCode = ErrorCode.NONE;
+  readonly sessionId: number;
+  readonly #session: FetchSession;
+  readonly #expectedEpoch: number;
+  #cached: readonly CachedPartition[] | undefined;
+  #partitions: readonly FetchPartition[] | undefined;
+
+  constructor(session: FetchSession) {
+    this.sessionId = session.id;
+    this.#session = session;
+    this.#expectedEpoch = session.epoch;
+  }
+
+  get partitions(): readonly FetchPartition[] {
+    this.#partitions ??= this.#copy().map(({ request }) => request);
+    return this.#partitions;
+  }
+
+  recheck(): number {
+    if (this.#session.epoch !== this.#expectedEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
+    return this.#session.partitions.size === 0 ? ErrorCode.FETCH_SESSION_ID_NOT_FOUND : ErrorCode.NONE;
+  }
+
+  waits(end: () => void): void {
+    this.#session.endWait = end;
+  }
+
+  settle(outcomes: readonly FetchPartitionOutcome[]): ReturnType<FetchContext['settle']> {
+    const session = this.#session;
+    if (session.epoch !== this.#expectedEpoch) {
+      return {
+        errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+        sessionId: INVALID_SESSION_ID,
+        send: outcomes.map(() => false),
+      };
+    }
+    const send = this.#copy().map((partition, i) => updateCached(session, partition, outcomes[i]!));
+    return { errorCode: ErrorCode.NONE, sessionId: session.id, send };
+  }
+
+  #copy(): readonly CachedPartition[] {
+    this.#cached ??= [...this.#session.partitions.values()];
+    return this.#cached;
+  }
+}
+
 function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>): string {
   return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
 }
@@ -282,11 +324,16 @@ function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>):
   return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
 }
 
+function noError(): number {
+  return ErrorCode.NONE;
+}
+
 function sessionless(partitions: readonly FetchPartition[]): FetchContext {
   return {
     errorCode: ErrorCode.NONE,
     sessionId: INVALID_SESSION_ID,
     partitions,
+    recheck: noError,
     waits: () => {},
     settle: (outcomes) => ({
       errorCode: ErrorCode.NONE,
@@ -301,6 +348,7 @@ function failed(errorCode: number): FetchContext {
     errorCode,
     sessionId: INVALID_SESSION_ID,
     partitions: [],
+    recheck: () => errorCode,
     waits: () => {},
     settle: () => ({ errorCode, sessionId: INVALID_SESSION_ID, send: [] }),
   };

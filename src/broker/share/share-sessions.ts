@@ -164,6 +164,8 @@ export class ShareSessions {
     if (members.size === 0) this.#byGroup.delete(session.groupId);
     this.#slots.release(session.client);
     this.#partitions.release(session.client, session.partitions.size);
+    // A waiting request may still refer to the session, which is no longer charged to anyone.
+    session.partitions.clear();
     session.isOpen = false;
     session.forget();
     session.endWait?.();
