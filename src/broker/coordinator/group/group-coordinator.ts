@@ -25,6 +25,7 @@ import type { Persister } from '../share/persister.ts';
 import { heartbeat } from './classic/heartbeat.ts';
 import { joinGroup } from './classic/join.ts';
 import { leaveGroup } from './classic/leave.ts';
+import { MAX_PROTOCOLS } from './classic/protocols.ts';
 import { syncGroup } from './classic/sync.ts';
 import type { GroupCoordinatorConfig } from './config.ts';
 import { heartbeatToConsumerGroup, joinConsumerGroup, syncConsumerGroup } from './consumer/classic-members.ts';
@@ -182,6 +183,7 @@ export class GroupCoordinator implements Coordinator {
     if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
       return { error: 'INVALID_SESSION_TIMEOUT', memberId };
     }
+    if (request.protocols.length > MAX_PROTOCOLS) return { error: 'INCONSISTENT_GROUP_PROTOCOL', memberId };
     return this.#parked<JoinResult>(
       groupId,
       (state, reply) => {

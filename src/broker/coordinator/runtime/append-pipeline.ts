@@ -97,11 +97,16 @@ export class AppendPipeline<R> {
   /**
    * Applies a decision's records to the in-memory state and appends them to the log. Calls `completion` when they have
    * been committed or have failed. A transactional producer's records are written in their own batch, as part of its
-   * transaction.
+   * transaction. Returns the size of the records in bytes.
    */
-  append(decision: Decision<R, unknown>, completion: Completion, producer: TransactionalProducer | null = null): void {
-    this.#replayAndGather(decision, completion, producer === null ? null : { kind: 'write', producer });
+  append(
+    decision: Decision<R, unknown>,
+    completion: Completion,
+    producer: TransactionalProducer | null = null,
+  ): number {
+    const bytes = this.#replayAndGather(decision, completion, producer === null ? null : { kind: 'write', producer });
     if (!completion.isDone) this.#timeouts.add(completion);
+    return bytes;
   }
 
   /**
@@ -130,11 +135,15 @@ export class AppendPipeline<R> {
     if (!completion.isDone) this.#timeouts.add(completion);
   }
 
-  #replayAndGather(decision: Decision<R, unknown>, completion: Completion, transaction: BatchTransaction | null): void {
+  #replayAndGather(
+    decision: Decision<R, unknown>,
+    completion: Completion,
+    transaction: BatchTransaction | null,
+  ): number {
     const { records, isDivisible = false } = decision;
     if (records.length === 0) {
       this.#completeAfterPending(completion);
-      return;
+      return 0;
     }
     let serialized: SerializedRecord[];
     let maxBatchBytes: number;
@@ -155,9 +164,10 @@ export class AppendPipeline<R> {
     } catch (failure) {
       completion.complete(toKafkaError(failure));
       this.#options.shard.onReverted();
-      return;
+      return 0;
     }
-    let sizeInBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
+    const totalBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
+    let sizeInBytes = totalBytes;
     const producerId = transaction?.kind === 'write' ? transaction.producer.producerId : NO_PRODUCER_ID;
     for (const [i, record] of records.entries()) {
       // Unless the operation allows its records to be split, they must all fit in one batch.
@@ -177,7 +187,7 @@ export class AppendPipeline<R> {
         );
         if (i < records.length - 1) batch.addCompletion(completion);
         this.#revertFrom(batch, toKafkaError(failure));
-        return;
+        return 0;
       }
       batch.append(serialized[i]!);
       const { key, value } = serialized[i]!;
@@ -185,6 +195,7 @@ export class AppendPipeline<R> {
     }
     if (this.#options.appendLingerMs === 0) this.#batches.at(-1)!.isDue = true;
     this.#flush();
+    return totalBytes;
   }
 
   onHighWatermark(highWatermark: Offset): void {

@@ -137,7 +137,7 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * Queues a write operation.
+   * Queues the write operation of a request.
    * @param client the client whose share of the `StateBudget` is charged for any state that the operation adds
    * @param producer if set, the records belong to this producer's transaction, which the caller must have verified
    */
@@ -147,12 +147,28 @@ export class ShardRunner<S extends Shard<R>, R> {
     client?: string,
     producer: TransactionalProducer | null = null,
   ): Promise<T> {
+    const checked: WriteOperation<S, R, T> = (shard) => {
+      if (client !== undefined) this.#options.budget?.checkUncommitted(client);
+      return operation(shard);
+    };
+    return this.#write(name, checked, client, producer);
+  }
+
+  /** Timers and background jobs call this directly, because nobody would retry them. */
+  #write<T>(
+    name: string,
+    operation: WriteOperation<S, R, T>,
+    client: string | undefined,
+    producer: TransactionalProducer | null = null,
+  ): Promise<T> {
     return this.#schedule(name, operation, (pipeline, write, shard) => {
       if (producer !== null) pipeline.checkNotEnding(producer);
       const { ledger } = this.#live!;
+      const { budget } = this.#options;
       ledger.client = client;
       try {
-        pipeline.append(write.decide(shard), write, producer);
+        const bytes = pipeline.append(write.decide(shard), write, producer);
+        if (client !== undefined && bytes > 0 && !write.isDone) write.release = budget?.holdUncommitted(client, bytes);
       } finally {
         ledger.client = undefined;
       }
@@ -291,7 +307,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     const { partition } = this;
     const logger = this.#logger;
     const registry = new SnapshotRegistry();
-    const execute: TimerExecutor<R> = (name, operation, client) => this.write(name, operation, client);
+    const execute: TimerExecutor<R> = (name, operation, client) => this.#write(name, operation, client);
     const ledger = new StateLedger(budget, registry);
     const timers = new ShardTimers<R>(clock, ledger, execute);
     const background = new ShardBackground<R>(scheduler, logger, ledger, execute);
@@ -367,6 +383,8 @@ export class ShardRunner<S extends Shard<R>, R> {
 /** Tracks a write operation from request to response, and completes it only once. */
 class PendingWrite<S, R, T> implements Completion {
   readonly name: string;
+  /** Called when the operation completes. */
+  release: (() => void) | undefined;
   readonly #operation: WriteOperation<S, R, T>;
   readonly #resolve: (response: T) => void;
   readonly #reject: (error: KafkaError) => void;
@@ -401,6 +419,7 @@ class PendingWrite<S, R, T> implements Completion {
   complete(error: KafkaError | null): void {
     if (this.#isDone) return;
     this.#isDone = true;
+    this.release?.();
     const decision = this.#decision;
     try {
       decision?.onCompleted?.(error);

@@ -32,6 +32,11 @@ const PENDING_BYTES = 700;
  */
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
+/**
+ * How many bytes of a client's records may wait to be committed. A request of a few bytes can cause a whole group,
+ * subscription or transaction to be written again.
+ */
+const MAX_UNCOMMITTED_BYTES = 64 * 1024 * 1024;
 
 export const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
@@ -44,6 +49,7 @@ export type Demand = 'new' | 'growth';
 /** The memory budget shared by all of a broker's coordinators. */
 export class StateBudget {
   readonly pool: FairPool;
+  readonly #uncommitted = new FairPool(Number.POSITIVE_INFINITY);
   readonly #limitBytes: number;
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
@@ -72,6 +78,18 @@ export class StateBudget {
       this.#logger.warn(fields, `${client} has used up its share of the memory for groups and transactions; ${ADVICE}`);
     });
     return false;
+  }
+
+  /** @throws COORDINATOR_LOAD_IN_PROGRESS, which clients retry, if too many of the client's records are waiting */
+  checkUncommitted(client: string): void {
+    if (this.#uncommitted.heldBy(client) < MAX_UNCOMMITTED_BYTES) return;
+    throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', "this client's earlier changes are still being written");
+  }
+
+  /** Counts records that wait to be committed. Returns the function that releases them. */
+  holdUncommitted(client: string, bytes: number): () => void {
+    this.#uncommitted.take(client, bytes);
+    return () => this.#uncommitted.release(client, bytes);
   }
 }
 

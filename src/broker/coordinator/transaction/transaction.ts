@@ -3,6 +3,7 @@
  * transition creates a new state, which is also the value of its record.
  */
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ProducerIdentity } from './requests.ts';
 import { STATES, type TransactionState } from './states.ts';
 
@@ -94,8 +95,9 @@ export function withPartitions(
   nowMs: number,
 ): Transaction {
   const partitions = new Map(transaction.partitions);
+  const copies = new Map<string, Set<number>>();
   for (const { topic, partition } of added) {
-    partitions.set(topic, new Set(partitions.get(topic)).add(partition));
+    partitions.set(topic, getOrInsert(copies, topic, () => new Set(partitions.get(topic))).add(partition));
   }
   const startMs = transaction.state === 'ONGOING' ? transaction.startMs : nowMs;
   return next(transaction, 'ONGOING', { partitions, startMs, updatedMs: nowMs, transactionVersion });

@@ -7,14 +7,18 @@ import type { ClassicMember } from './member.ts';
 /** The protocol type used by ordinary consumers. The broker can decode the member metadata of groups of this type. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
+/** Every join visits the protocols of all members. Real clients offer a few. */
+export const MAX_PROTOCOLS = 100;
+
 export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
-  let common = new Set(members[0]?.protocols.map(({ name }) => name));
-  for (const { protocols } of members) {
-    // This check runs on every join, so use a fast path for the usual case in which the members share a single
-    // protocol.
-    if (common.size === 1 && protocols.length === 1 && common.has(protocols[0]!.name)) continue;
-    common = new Set(protocols.flatMap(({ name }) => (common.has(name) ? name : [])));
-  }
+  // For each protocol of the first member, how many members in a row support it. This runs on every join, so it must not
+  // allocate anything per member.
+  const counts = new Map(members[0]?.protocols.map(({ name }) => [name, 0]));
+  members.forEach(({ protocols }, before) => {
+    for (const { name } of protocols) if (counts.get(name) === before) counts.set(name, before + 1);
+  });
+  const common = new Set<string>();
+  for (const [name, count] of counts) if (count === members.length) common.add(name);
   return common;
 }
 
@@ -36,13 +40,28 @@ export function electProtocol(members: readonly ClassicMember[]): string | null 
  * decoded as version 0.
  */
 const PREFIX_VERSION = 0;
+const VERSION_BYTES = 2;
+/**
+ * The total size of the topic lists that are decoded for a generation. Any request that completes a rebalance causes
+ * that in one step, and a name takes 20 times its size in a set.
+ */
+const MAX_TOPIC_LIST_BYTES = 1024 * 1024;
 
-/** All topics that the members subscribe to; null if a subscription cannot be decoded. */
+/** All topics that the members subscribe to; null if a subscription cannot be decoded, or they are too large. */
 export function subscribedTopics(members: readonly ClassicMember[], protocolName: string): Set<string> | null {
   const topics = new Set<string>();
+  let bytesLeft = MAX_TOPIC_LIST_BYTES;
+  let lastList: Buffer | undefined;
   try {
     for (const member of members) {
-      const subscription = decodePayload(consumerProtocolSubscription, PREFIX_VERSION, member.metadata(protocolName));
+      const metadata = member.metadata(protocolName);
+      // Members usually have the same list, which then counts once.
+      if (lastList?.equals(metadata.subarray(VERSION_BYTES, VERSION_BYTES + lastList.length))) continue;
+      const subscription = decodePayload(consumerProtocolSubscription, PREFIX_VERSION, metadata.subarray(0, bytesLeft));
+      // The list has a count of four bytes, and each name a length of two.
+      const listBytes = subscription.topics.reduce((sum, topic) => sum + 2 + Buffer.byteLength(topic), 4);
+      lastList = metadata.subarray(VERSION_BYTES, VERSION_BYTES + listBytes);
+      bytesLeft = Math.max(0, bytesLeft - listBytes);
       for (const topic of subscription.topics) topics.add(topic);
     }
     return topics;

@@ -4,6 +4,7 @@
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import { ClassicGroup } from '../classic/group.ts';
 import { groupRecord } from '../classic/group-record.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from '../classic/member.ts';
@@ -12,6 +13,7 @@ import { prepareRebalance, restartSession } from '../classic/rebalance.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { MemberState } from '../modern/current-assignment.ts';
+import { MAX_MISSING_TOPICS } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { decodeAssignment, decodeSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
 import { ConsumerGroup } from './consumer-group.ts';
@@ -28,6 +30,8 @@ import { metadataHashOf } from './subscriptions.ts';
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 /** How long to wait before retrying a downgrade whose records could not be written to the log. */
 const RETRY_MS = 500;
+/** An upgrade decodes the members' metadata in one step. By default, its records cannot exceed 1 MiB anyway. */
+const MAX_UPGRADED_BYTES = 8 * 1024 * 1024;
 
 /**
  * Converts a classic group to a consumer group. Returns the new group and the records that persist the conversion.
@@ -63,10 +67,19 @@ export function upgraded(
 /** Each member's last assignment becomes both its current and its target assignment. */
 function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecord[] {
   const { groupId, generationId: epoch, protocolName } = classic;
+  const { topicsByName } = state.image();
+  let bytes = 0;
+  let missing = 0;
   const members = classic.members().map((member): ModernRecord[] => {
     const { memberId, protocols, sessionTimeoutMs } = member;
+    bytes += heapBytes(protocols);
+    if (bytes > MAX_UPGRADED_BYTES) throw upgradeError(groupId, 'the metadata of its members is too large');
     try {
       const { topics, rackId } = decodeSubscription(member.metadata(protocolName ?? protocols[0]!.name));
+      const names = [...new Set(topics)];
+      missing += topics.length - names.filter((name) => topicsByName.has(name)).length;
+      if (missing > MAX_MISSING_TOPICS)
+        throw upgradeError(groupId, 'it subscribes to too many topics that do not exist');
       const hasAssignment = member.assignment.length > 0;
       const { assignedPartitions, userData } = hasAssignment ? decodeAssignment(member.assignment) : NO_PARTITIONS;
       if (userData !== null && userData.length > 0) throw upgradeError(groupId, 'it has a custom assignor');
@@ -76,7 +89,7 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
         rackId: rackId || null,
         clientId: member.clientId,
         clientHost: member.clientHost,
-        subscribedTopicNames: [...new Set(topics)].sort(),
+        subscribedTopicNames: names.sort(),
         subscribedTopicRegex: '',
         rebalanceTimeoutMs: member.rebalanceTimeoutMs,
         serverAssignor: null,

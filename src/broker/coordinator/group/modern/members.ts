@@ -131,7 +131,7 @@ export function checkBudget<M extends ModernMember>(
 }
 
 /** Every change to a group visits all of its subscriptions in one step, and names of missing topics cost a client nothing. */
-const MAX_MISSING_TOPICS = 50_000;
+export const MAX_MISSING_TOPICS = 50_000;
 
 /**
  * Limits how many nonexistent topics the subscriptions of a group name. Members that share one list count once.

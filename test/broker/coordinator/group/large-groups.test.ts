@@ -1,0 +1,58 @@
+/** A small request must not cost as much as a client can make its group hold. */
+import { expect, it } from 'vitest';
+import { ClassicMember } from '../../../../src/broker/coordinator/group/classic/member.ts';
+import { subscribedTopics } from '../../../../src/broker/coordinator/group/classic/protocols.ts';
+import { ConsumerFixture } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import { GROUP, GroupFixture, subscription } from '../support/group-fixture.ts';
+
+const listOf = (prefix: string, length: number) => subscription(...Array.from({ length }, (_, i) => `${prefix}-${i}`));
+const identity = { groupInstanceId: null, clientId: '', clientHost: '', protocolType: 'consumer' };
+const timeouts = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 };
+
+it('the topics of a classic group are unknown if its different lists are too large', () => {
+  const topicsOf = (prefixes: string) => {
+    const members = [...prefixes].map((memberId) => {
+      const protocols = [{ name: 'range', metadata: listOf(memberId.repeat(100), 2000) }];
+      return new ClassicMember({ ...identity, ...timeouts, memberId, protocols });
+    });
+    return subscribedTopics(members, 'range')?.size;
+  };
+  expect([topicsOf('aaaaaaab'), topicsOf('abcdefgh')]).toEqual([4000, undefined]);
+});
+
+it('a member cannot offer more than 100 protocols', async () => {
+  const fixture = await GroupFixture.elected();
+  const join = async (length: number) => {
+    const protocols = Object.fromEntries(Array.from({ length }, (_, i) => [`p${i}`, subscription()]));
+    return (await fixture.join({ protocols })).error;
+  };
+  expect([await join(100), await join(101)]).toEqual(['MEMBER_ID_REQUIRED', 'INCONSISTENT_GROUP_PROTOCOL']);
+});
+
+it.each([
+  ['do not exist', { range: listOf('a', 30_000) }],
+  ['too large', { range: subscription('orders'), other: Buffer.alloc(5_000_000) }],
+])('a classic group is not upgraded if that would take long: %s', async (reason, protocols) => {
+  const fixture = await ConsumerFixture.start({ orders: 1 });
+  for (const instanceId of ['a', 'b']) void fixture.join({ instanceId, protocols });
+  await settled();
+  await expect(fixture.enter('new')).rejects.toThrow(reason);
+});
+
+it("a client's requests are refused while too many of its records wait to be committed", async () => {
+  const fixture = await GroupFixture.elected();
+  const first = fixture.join({ instanceId: 'a' });
+  await settled();
+  await fixture.clock.advance(0);
+  const { memberId, generationId } = await first;
+  await fixture.sync(memberId, generationId!, { [memberId]: 'x'.repeat(1_000_000) }, { instanceId: 'a' });
+  const protocols = [{ name: 'range', metadata: subscription('orders') }];
+  const request = { ...identity, ...timeouts, groupId: GROUP, groupInstanceId: 'a', memberId: '', protocols };
+  // Each of these writes the whole group again.
+  const rejoin = (client: string) =>
+    fixture.coordinator.join({ ...request, reason: '', requiresKnownMemberId: true, maySkipAssignment: true }, client);
+  const results = await Promise.all([...Array.from({ length: 70 }, () => rejoin('greedy')), rejoin('other')]);
+  expect(results.slice(-2).map(({ error }) => error)).toEqual(['COORDINATOR_LOAD_IN_PROGRESS', 'NONE']);
+  expect((await rejoin('greedy')).error).toBe('NONE');
+});
