@@ -20,6 +20,13 @@ describe('REST Proxy: hostile requests', () => {
     ['POST', '/topics/t', JSON_V2, `{"records":[{"value":${DEEP}}]}`, 422],
     ['POST', '/consumers/g', V2, '{"name":{"toString":1}}', 422],
     ['POST', '/consumers/g/instances/i/assignments', V2, '{"partitions":[{"topic":"t","partition":1e15}]}', 422],
+    [
+      'POST',
+      '/consumers/g/instances/i/assignments',
+      V2,
+      JSON.stringify({ partitions: Array.from({ length: 2000 }, (_, partition) => ({ topic: 't', partition })) }),
+      422,
+    ],
     ['POST', '/consumers/g/instances/i/subscription', V2, '{"topic_pattern":"("}', 422],
     ['POST', '/consumers/g/instances/i/subscription', V2, `{"topic_pattern":"(?:${'a'.repeat(139)}){1000}"}`, 422],
     ['POST', '/consumers/g/instances/i/subscription', V2, '{"topic_pattern":"(?!b)(a+)+"}', 422],

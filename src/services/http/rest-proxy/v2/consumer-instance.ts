@@ -16,6 +16,8 @@ import { RestCode } from './rest-error.ts';
 
 /** The fetch size, which also bounds the data that an instance buffers between requests. */
 const READ_BYTES = 256 * 1024;
+/** Every read visits the whole assignment in one step, and entries that are not real partitions cost a client nothing. */
+const MAX_MISSING_PARTITIONS = 1000;
 
 export interface InstanceSettings {
   readonly groupId: string;
@@ -90,6 +92,10 @@ export class ConsumerInstance {
       const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
       const committed = await committedOffsets(this.#cluster, groupId, partitions);
       const there = new Set((await existing(this.#cluster, partitions)).map(partitionName));
+      if (partitions.length - there.size > MAX_MISSING_PARTITIONS) {
+        const sentence = `an assignment can have at most ${MAX_MISSING_PARTITIONS} partitions that are repeated or do not exist`;
+        throw new RestError(RestCode.UNPROCESSABLE, sentence);
+      }
       const reader = new PartitionReader(this.#cluster, {
         isolation: 'read_committed',
         offsetReset,
