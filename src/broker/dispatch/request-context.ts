@@ -72,6 +72,7 @@ export class ConnectionRequestContext implements RequestContext {
   quota: RequestQuota | null = null;
   decisions: RequestContext['decisions'] = null;
   hasRecords = false;
+  fullAtMs: number | undefined;
   readonly startedMs: number;
   workedSinceMs: number;
   readonly #stats: RequestStats;

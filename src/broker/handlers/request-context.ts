@@ -66,6 +66,8 @@ export interface RequestContext {
   discardSignal(): AbortSignal;
   /** Set by a fetch handler to indicate that its response contains records; see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
+  /** See `FetchOutcome.fullAtMs`. */
+  fullAtMs?: number | undefined;
 }
 
 /** Returns the key that identifies this client in the shared resource pools, which track usage per client. */

@@ -31,6 +31,8 @@ export interface ReadLimits {
   readonly stopsAtHoles?: boolean;
   /** The client whose turns and share of resources a remote read, or a search for aborted transactions, uses. */
   readonly client?: string;
+  /** Whether the client has disconnected. A search for aborted transactions then fails at its next step. */
+  readonly isAbandoned?: () => boolean;
 }
 
 /** The size of an aborted transaction in a Fetch response. */

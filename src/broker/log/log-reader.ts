@@ -7,7 +7,7 @@ import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
-import { AbortedList } from './aborted-list.ts';
+import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
@@ -17,6 +17,7 @@ import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
 import { collectAborted } from './segments/transaction-index.ts';
 import { verifySearch } from './segments/verify-search.ts';
+import type { TailRead } from './tail-cache.ts';
 import { type FoundRecord, timeLookup } from './time-lookup.ts';
 import type { Searcher, Tier } from './time-searches.ts';
 
@@ -80,7 +81,7 @@ export class LogReader {
           if (isCorruption(error)) this.#onCorruption(from);
           throw error;
         })
-      : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset, limits));
+      : this.#withAborted(tail, from, limits));
     // Compaction may have removed all records between `from` and the hole.
     if (data.sizeInBytes === 0 && limits.minOneMessage && bound === hole?.from) throw lostIn(name, hole);
     // If the segment was deleted or compacted during the read, its list of aborted transactions is unreliable, so
@@ -143,9 +144,9 @@ export class LogReader {
       }
       if (read !== undefined) {
         const { records, nextOffset } = read;
-        const buffers = records.length === 0 ? [] : [records];
-        if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset, limits);
-        return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
+        const batches = { records: records.length === 0 ? [] : [records], sizeInBytes: records.length, nextOffset };
+        if (isolation === 'lastStable') return this.#withAborted(batches, from, limits);
+        return { records: batches.records, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
       }
       // If the segment was compacted or deleted during the read, later segments may be gone too, so start the read
       // again.
@@ -192,35 +193,30 @@ export class LogReader {
     if (limits.isolation !== 'lastStable') {
       return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: null };
     }
-    const list = await this.#aborted(undefined, from, nextOffset, limits);
-    // A long list can be shortened only if the records are read.
-    if (list.isLong) return undefined;
-    return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: list.finish() };
+    const abortedTransactions = await this.#abortedSearch(from, limits).completeList(nextOffset);
+    if (abortedTransactions !== undefined) return { records: [], region, sizeInBytes, nextOffset, abortedTransactions };
+    // A long list can be shortened only if the records are read. The first batch is known to be within the limits.
+    const maxBytes = Math.min(sizeInBytes, LONG_READ_BYTES);
+    return this.read(from, { ...limits, maxBytes, minOneMessage: true, mayStayInFile: false });
   }
 
-  async #withAborted(
-    records: Buffer[],
-    sizeInBytes: number,
-    from: number,
-    to: number,
-    limits: ReadLimits,
-  ): Promise<FetchData> {
-    const list = await this.#aborted(records, from, to, limits);
-    return { records, sizeInBytes, nextOffset: to, abortedTransactions: list.finish() };
+  async #withAborted(read: TailRead, from: number, limits: ReadLimits): Promise<FetchData> {
+    let data: FetchData | undefined;
+    try {
+      data = await this.#abortedSearch(from, limits).withList(read);
+      return data;
+    } finally {
+      if (data?.records !== read.records) for (const unused of read.records) this.#log.tail.buffers.release(unused);
+    }
   }
 
-  async #aborted(
-    records: Buffer[] | undefined,
-    from: number,
-    to: number,
-    { client }: ReadLimits,
-  ): Promise<AbortedList> {
-    const base = this.#log.segments.floor(from)?.[0];
-    const list = new AbortedList(records, this.#budget, client);
-    await this.#orFail(collectAborted(this.#log.segments.values(base), from, to, list));
-    // If the log was deleted while the search waited, its indexes may have been gone.
-    this.#checkReadable();
-    return list;
+  #abortedSearch(offset: number, limits: ReadLimits): AbortedSearch {
+    return new AbortedSearch(offset, limits, this.#budget, async (from, to, into) => {
+      const { segments } = this.#log;
+      await this.#orFail(collectAborted(segments.values(segments.floor(from)?.[0]), from, to, into));
+      // If the log was deleted while the search waited, its indexes may have been gone.
+      this.#checkReadable();
+    });
   }
 
   offsetForTimestamp(timestamp: number | bigint, searcher: Searcher): Promise<OffsetAtTimestamp | null> {

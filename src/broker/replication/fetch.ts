@@ -6,6 +6,7 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
@@ -19,6 +20,7 @@ import type { ReplicationThrottle } from './replication-throttle.ts';
 
 /** Resources shared by all fetches on a broker. */
 export interface FetchPorts {
+  readonly clock: Clock;
   readonly parked: ParkedRequests;
   readonly fetchMemory: FetchMemory;
   /** The pool from which some of the record buffers are allocated. */
@@ -64,6 +66,8 @@ export interface FetchOutcome {
   waitEnded(): void;
   /** Whether the response already has records from an earlier part of the same request. Set by the fetch. */
   hasRecords: boolean;
+  /** The monotonic time at which a `read_committed` response counts as full, for all its parts. Set by the fetch. */
+  fullAtMs?: number | undefined;
 }
 
 /** The result for each partition; null if the client has disconnected. */
@@ -80,6 +84,12 @@ const UNCOUNTED_BYTES = 1024;
  * this many aborted transactions before they count too.
  */
 const FREE_ABORTED = 1000;
+
+/**
+ * A `read_committed` response counts as full once its reads have taken this long, because the size limits do not bound
+ * the searches for aborted transactions.
+ */
+const MAX_COMMITTED_READS_MS = 200;
 
 interface Progress {
   readonly reads: PartitionRead[];
@@ -247,6 +257,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   #readAgain(): void {
     this.#hasWaited = true;
+    this.#response.fullAtMs = undefined;
     this.#response.waitEnded();
     try {
       this.#when(this.#read(), (reads) => this.#finish(reads));
@@ -294,13 +305,26 @@ export class Fetch extends SyncPromise<FetchReads> {
     return turn ? this.#readAll() : null;
   }
 
-  #readAll(): PartitionRead[] | Promise<PartitionRead[]> {
+  #readAll(): FetchReads | Promise<FetchReads> {
     return this.#readOn({ reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#response.hasRecords });
   }
 
+  /** The first call starts the timer. */
+  #isOutOfTime(): boolean {
+    if (this.#options.isolation !== 'lastStable') return false;
+    const nowMs = this.#ports.clock.monotonic();
+    this.#response.fullAtMs ??= nowMs + MAX_COMMITTED_READS_MS;
+    return nowMs >= this.#response.fullAtMs;
+  }
+
+  #isAbandoned(): boolean {
+    return this.#response.responseTurn() === false;
+  }
+
   /** Reads the remaining partitions. Returns a promise only if a read is asynchronous. */
-  #readOn(progress: Progress): PartitionRead[] | Promise<PartitionRead[]> {
+  #readOn(progress: Progress): FetchReads | Promise<FetchReads> {
     const { reads } = progress;
+    if (this.#isOutOfTime() && progress.hasRecords) progress.bytesLeft = 0;
     while (reads.length < this.#partitions.length) {
       const wanted = this.#partitions[reads.length]!;
       const quiet = this.#stillQuiet(wanted);
@@ -312,6 +336,8 @@ export class Fetch extends SyncPromise<FetchReads> {
       const read = this.#readPartition(wanted, Math.max(0, progress.bytesLeft - abortedBytes), !progress.hasRecords);
       if (read instanceof Promise) {
         return read.then((late) => {
+          // The connection limits no longer count this fetch, so it must not keep its records.
+          if (this.#isAbandoned()) return null;
           addTo(progress, late);
           return this.#readOn(progress);
         });
@@ -439,7 +465,8 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { fetchMemory } = this.#ports;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
-    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true, client };
+    const isAbandoned = () => this.#isAbandoned();
+    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true, client, isAbandoned };
     const data = partition.read(wanted.fetchOffset, limits);
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.
@@ -472,10 +499,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /** Retains the records until the response is sent. */
-  #took(standing: Standing, wanted: FetchPartition, found: FetchData, minOneMessage: boolean): PartitionRead {
-    // A read without records lists transactions too. No reader needs them, and no size limit would stop them.
-    const isNeedless = found.sizeInBytes === 0 && this.#abortedCount + abortedCount(found) > FREE_ABORTED;
-    const data = isNeedless ? { ...found, abortedTransactions: [] } : found;
+  #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
     this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
     // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more

@@ -1,8 +1,9 @@
 /** Reads logs for share groups through the same `Fetch` as consumers, but without long polling. */
 import { isPromise } from '../../common/async/sync-promise.ts';
-import { Fetch, type FetchOptions, type FetchPorts } from '../replication/fetch.ts';
+import { abandoned } from '../log/aborted-list.ts';
+import { Fetch, type FetchOptions, type FetchPorts, type FetchReads } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
-import type { FetchPartition, PartitionRead } from '../replication/partition-read.ts';
+import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
 
 export interface WantedRead {
   readonly partition: Partition;
@@ -20,11 +21,15 @@ export interface LogRead {
   release(): void;
 }
 
-/** Reads from the requested partitions. The result is returned synchronously unless a file has to be read. */
+/**
+ * Reads from the requested partitions. The result is returned synchronously unless a file has to be read.
+ * @param isConnected whether the client is still there. If not, reading stops, and all the partitions fail
+ */
 export function readLogs(
   wanted: readonly WantedRead[],
   { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,
   ports: FetchPorts,
+  isConnected = (): boolean => true,
 ): LogRead | PromiseLike<LogRead> {
   const partitions = new Map<FetchPartition, Partition>();
   for (const { partition, fetchOffset, maxBytes } of wanted) {
@@ -57,7 +62,7 @@ export function readLogs(
   };
   let release = (): void => {};
   const response = {
-    responseTurn: () => true,
+    responseTurn: isConnected,
     onDisconnect: () => () => {},
     onResponseSent: (callback: () => void): void => {
       release = callback;
@@ -66,12 +71,13 @@ export function readLogs(
     hasRecords: false,
   };
   const reads = new Fetch([...partitions.keys()], options, response, ports).start();
-  if (!isPromise(reads)) return { reads: reads!, release };
-  return reads.then(
-    (late) => ({ reads: late!, release }),
-    (error) => {
-      release();
-      throw error;
-    },
-  );
+  const resultOf = (found: FetchReads): LogRead => ({
+    reads: found ?? wanted.map(({ partition }) => failedRead(abandoned(), partition)),
+    release,
+  });
+  if (!isPromise(reads)) return resultOf(reads);
+  return reads.then(resultOf, (error) => {
+    release();
+    throw error;
+  });
 }

@@ -158,7 +158,9 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const readPlan = () => readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
+    const isConnected = () => this.#response.responseTurn() !== false;
+    const readPlan = () =>
+      readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports, isConnected);
     const locate = (found: LogRead) => this.#locate(plan, found, readPlan);
     const raw = readPlan();
     const read = isPromise(raw) ? raw.then(locate) : locate(raw);

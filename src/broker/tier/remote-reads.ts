@@ -5,6 +5,7 @@
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { listForHead } from '../log/aborted-list.ts';
 import { ABORTED_HEAP_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, ReadLimits } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
@@ -189,13 +190,11 @@ function keyOf({ readKey }: ReadSource, from: number, { isolation }: ReadLimits)
   return `${readKey} ${from} ${isolation}`;
 }
 
-/**
- * Trims a read result to this fetch's size limit. The list of aborted transactions need not be trimmed, because
- * consumers ignore transactions that start after the returned records.
- */
+/** Trims a read result to this fetch's size limit. */
 function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLimits): FetchData {
   const [bytes] = data.records;
   if (bytes === undefined || bytes.length <= maxBytes) return data;
   const { end, nextOffset } = cutBatches(bytes, from, data.nextOffset, maxBytes, minOneMessage);
-  return { ...data, records: end === 0 ? [] : [bytes.subarray(0, end)], sizeInBytes: end, nextOffset };
+  const head = { records: end === 0 ? [] : [bytes.subarray(0, end)], sizeInBytes: end, nextOffset };
+  return { ...head, abortedTransactions: data.abortedTransactions && listForHead(data.abortedTransactions, head) };
 }

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
+import { listForHead } from '../../../src/broker/log/aborted-list.ts';
 import type { FetchData } from '../../../src/broker/log/log.ts';
 import { foundBatches } from '../../../src/broker/share/acquisition.ts';
 import { abortedFilter } from '../../../src/client/messages.ts';
@@ -11,14 +12,14 @@ const kafkajsFilter: <T>(input: { messages: T[]; abortedTransactions: unknown })
 )('kafkajs/src/consumer/filterAbortedMessages.js');
 
 /** Opens `count` transactions, and aborts them in reverse. Some producers then commit, and abort again. */
-async function spannedLog(count: number) {
-  const bench = await openLog({ segmentBytes: 4 * 1024 ** 2 });
+async function spannedLog(count: number, abortedValue = 'aborted') {
+  const bench = await openLog({ segmentBytes: 8 * 1024 ** 2 });
   const open = bench.fs.open.bind(bench.fs);
   bench.fs.open = async (...file) => Object.assign(await open(...file), { isSendable: true });
   const sequences = new Array<number>(count).fill(0);
   const write = (id: number, value: string) =>
     append(bench.log, produced(id, sequences[id]!++, [value], { isTransactional: true }));
-  for (let id = 0; id < count; id++) await write(id, 'aborted');
+  for (let id = 0; id < count; id++) await write(id, abortedValue);
   await append(bench.log, batch(['kept']));
   for (let id = count - 1; id >= 0; id--) {
     if (id % 7 === 0) await write(id, 'aborted');
@@ -34,7 +35,7 @@ async function spannedLog(count: number) {
   log.updateHighWatermark(log.logEndOffset);
   const read = (from: number, maxBytes: number, mayStayInFile = false) =>
     log.read(from, { maxBytes, minOneMessage: maxBytes > 0, isolation: 'lastStable', mayStayInFile });
-  return { read };
+  return { read, log };
 }
 
 function expectOnlyCommitted(data: FetchData): void {
@@ -81,4 +82,45 @@ it('reads records with a long list into memory', async () => {
   expect(data.sizeInBytes).toBeGreaterThan(128 * 1024);
   expect(data.region).toBeUndefined();
   expectOnlyCommitted(data);
+});
+
+it.each([true, false])('ends a read with a long list after 1 MiB (may stay in file: %s)', async (mayStayInFile) => {
+  // The index takes more than one step to search.
+  const { read, log } = await spannedLog(9000, 'aborted'.repeat(20));
+  let batches = 0;
+  for (let from = 0; from < log.logEndOffset; ) {
+    const data = await read(from, 50 * 1024 ** 2, mayStayInFile);
+    expect(data.sizeInBytes).toBeLessThanOrEqual(1024 ** 2);
+    expectOnlyCommitted(data);
+    batches += data.records.flatMap(allBatches).length;
+    from = data.nextOffset;
+  }
+  expect(batches).toBe(log.logEndOffset);
+});
+
+it('returns a first batch above 1 MiB with a long list', async () => {
+  const { log } = await openLog({ segmentBytes: 8 * 1024 ** 2, maxMessageBytes: 4 * 1024 ** 2 });
+  for (let id = 0; id < 501; id++) await append(log, produced(id, 0, ['aborted'], { isTransactional: true }));
+  await append(log, produced(7, 1, ['aborted'.repeat(100_000)], { isTransactional: true }));
+  for (let id = 0; id < 501; id++) await append(log, marker('abort', id), 'coordinator');
+  log.updateHighWatermark(log.logEndOffset);
+  const data = await log.read(501, { maxBytes: 2 * 1024 ** 2, minOneMessage: false, isolation: 'lastStable' });
+  expect(data).toMatchObject({ nextOffset: 502, abortedTransactions: [{ producerId: 7, firstOffset: 7 }] });
+});
+
+it('shortens a long list again for the head of a read', async () => {
+  const { read } = await spannedLog(1000);
+  const { abortedTransactions } = await read(500, 1024 ** 2);
+  for (const maxBytes of [0, 1, 5000, 60_000]) {
+    const head = await read(500, maxBytes);
+    expect(listForHead(abortedTransactions!, head)).toEqual(head.abortedTransactions);
+  }
+});
+
+it('stops a search when the client disconnects', async () => {
+  const { log } = await spannedLog(1000);
+  let steps = 0;
+  const limits = { maxBytes: 1, minOneMessage: true, isolation: 'lastStable', isAbandoned: () => ++steps > 1 } as const;
+  await expect(log.read(0, limits)).rejects.toMatchObject({ error: 'NETWORK_EXCEPTION' });
+  expect(steps).toBe(2);
 });

@@ -13,7 +13,12 @@ import { Replicas } from './replicas.ts';
 const OPEN = 100;
 
 /** Fetches one record that `OPEN` aborted transactions span, `repeats` times in one request. */
-async function fetchSpanned(repeats: number, maxBytes: number, memoryBytes = 1024 ** 3) {
+async function fetchSpanned(
+  repeats: number,
+  maxBytes: number,
+  memoryBytes = 1024 ** 3,
+  { readMs = 0, goneAt = Infinity, earlierParts = {} } = {},
+) {
   const replicas = await Replicas.open(1);
   const { leader } = replicas;
   for (let id = 0; id < OPEN; id++) await leader.append(produced(id, 0, ['v'], { isTransactional: true }), 'client');
@@ -25,34 +30,40 @@ async function fetchSpanned(repeats: number, maxBytes: number, memoryBytes = 102
   }));
   const fetchMemory = new FetchMemory(memoryBytes);
   const onSent: (() => void)[] = [];
+  let started = 0;
+  const clock = Object.assign(new SimulatedClock(), { monotonic: () => started * readMs });
   const reads = await new Fetch(
     wanted,
     {
       ...{ client: 'User:alice', maxWaitMs: 0, minBytes: 1, maxBytes, isolation: 'lastStable', mayStayInFile: false },
       ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined, follower: undefined },
-      find: () => leader,
+      find: () => {
+        started++;
+        return leader;
+      },
     },
     {
-      ...{ responseTurn: () => true, onDisconnect: () => () => {}, waitEnded: () => {}, hasRecords: false },
+      ...{ responseTurn: () => started < goneAt, onDisconnect: () => () => {}, waitEnded: () => {}, hasRecords: false },
       onResponseSent: (sent) => onSent.push(sent),
+      ...earlierParts,
     },
-    { parked: new ParkedRequests(replicas.clock), fetchMemory, buffers: new BufferPool() },
+    { clock, parked: new ParkedRequests(replicas.clock), fetchMemory, buffers: new BufferPool() },
   ).start();
   const { heldBytes } = fetchMemory;
   for (const sent of onSent) sent();
   expect(fetchMemory.heldBytes).toBe(0);
-  const lengths = reads!.map(({ data }) => data.abortedTransactions!.length);
-  const sizes = reads!.map(({ recordsBytes }) => recordsBytes);
+  const lengths = (reads ?? []).map(({ data }) => data.abortedTransactions!.length);
+  const sizes = (reads ?? []).map(({ recordsBytes }) => recordsBytes);
   // Records never come without their list.
   expect(lengths.filter((length, at) => sizes[at]! > 0 && length !== OPEN)).toEqual([]);
-  return { lengths, sizes, heldBytes, listed: lengths.reduce((sum, length) => sum + length) };
+  return { reads, started, lengths, sizes, heldBytes, listed: lengths.reduce((sum, length) => sum + length, 0) };
 }
 
 describe('aborted transactions', () => {
-  it('do not change an ordinary response', async () => {
+  it('come with all records of an ordinary response, and only with records', async () => {
     const { lengths, sizes } = await fetchSpanned(3, 200);
     expect(sizes.map((size) => size > 0)).toEqual([true, true, false]);
-    expect(lengths).toEqual([OPEN, OPEN, OPEN]);
+    expect(lengths).toEqual([OPEN, OPEN, 0]);
   });
 
   it('count toward the size of a response', async () => {
@@ -68,6 +79,23 @@ describe('aborted transactions', () => {
 });
 
 describe('searches for aborted transactions', () => {
+  it.each([
+    [50, 4],
+    [5000, 1],
+  ])('that take %i ms each fill a response after %i of them', async (readMs, served) => {
+    const { sizes } = await fetchSpanned(20, 1024 ** 2, undefined, { readMs });
+    expect(sizes.map((size) => size > 0)).toEqual(sizes.map((_, at) => at < served));
+  });
+
+  it('are not started once earlier parts of the request have used up the time', async () => {
+    const earlierParts = { hasRecords: true, fullAtMs: 0 };
+    expect((await fetchSpanned(3, 1024 ** 2, undefined, { earlierParts })).sizes).toEqual([0, 0, 0]);
+  });
+
+  it('are not started after the client has disconnected', async () => {
+    expect(await fetchSpanned(20, 1024 ** 2, undefined, { goneAt: 3 })).toMatchObject({ reads: null, started: 3 });
+  });
+
   it.each([
     ['transaction indexes', true],
     ['many segments', false],

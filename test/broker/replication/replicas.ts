@@ -215,7 +215,7 @@ export class Replicas {
         ...{ waitEnded: () => {}, hasRecords: false },
         ...response,
       },
-      { parked, fetchMemory: this.fetchMemory, buffers: new BufferPool() },
+      { clock: this.clock, parked, fetchMemory: this.fetchMemory, buffers: new BufferPool() },
     ).start();
   }
 

@@ -26,13 +26,21 @@ export interface AbortedTransaction {
 export const ABORTED_FIELDS = 4;
 export const ABORTED_PER_SLICE = 2048;
 
-type IndexedSegments = Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>;
+/** The number of entries that a search visits in one step. */
+const ENTRIES_PER_STEP = 8192;
+
+/** Runs a step of a search once the event loop has time for it. */
+export type InTurn = <T>(step: () => T) => Promise<T>;
+
+type IndexedSegments = Iterable<{
+  readonly hasTransactions: boolean;
+  transactions(inTurn?: InTurn): Promise<TransactionIndex>;
+}>;
 
 export interface AbortedCollector {
   /** Is offered an entry of the index. Returns false to end the search. */
   add(index: TransactionIndex, entry: number): boolean;
-  /** Runs a step of the search once the event loop has time for it. A step can visit all segments, or a whole index. */
-  inTurn<T>(step: () => T): Promise<T>;
+  readonly inTurn: InTurn;
 }
 
 /**
@@ -46,8 +54,10 @@ export async function collectAborted(
   into: AbortedCollector,
 ): Promise<void> {
   for (const segment of await into.inTurn(() => [...segments].filter((each) => each.hasTransactions))) {
-    const index = await segment.transactions();
-    if (await into.inTurn(() => index.collect(from, to, into))) break;
+    const index = await segment.transactions(into.inTurn);
+    for (let entry = index.countBelow(from); entry < index.count; entry += ENTRIES_PER_STEP) {
+      if (await into.inTurn(() => index.collect(entry, to, into))) return;
+    }
   }
 }
 
@@ -114,11 +124,12 @@ export class TransactionIndex {
   }
 
   /**
-   * Collects the aborted transactions that overlap `[from, to)` in `into`. Returns true if later segments need not be
-   * searched. See `collectAborted`.
+   * One step of `collectAborted`: offers the entries from `first` on that start below `to`. Returns true if the search
+   * is over.
    */
-  collect(from: number, to: number, into: AbortedCollector): boolean {
-    for (let entry = this.#countBelow(from); entry < this.#count; entry++) {
+  collect(first: number, to: number, into: AbortedCollector): boolean {
+    const end = Math.min(this.#count, first + ENTRIES_PER_STEP);
+    for (let entry = first; entry < end; entry++) {
       const at = entry * ENTRY_BYTES;
       if (readInt64(this.#bytes, at + 10) < to && !into.add(this, entry)) return true;
       if (readInt64(this.#bytes, at + 26) >= to) return true;
@@ -127,7 +138,7 @@ export class TransactionIndex {
   }
 
   /** The number of transactions with markers below `offset`. */
-  #countBelow(offset: number): number {
+  countBelow(offset: number): number {
     let low = 0;
     for (let high = this.#count; low < high; ) {
       const middle = (low + high) >>> 1;
@@ -157,10 +168,6 @@ export class TransactionIndex {
 
   producerIdAt(entry: number): number {
     return readInt64(this.#bytes, entry * ENTRY_BYTES + 2);
-  }
-
-  firstOffsetAt(entry: number): number {
-    return readInt64(this.#bytes, entry * ENTRY_BYTES + 10);
   }
 
   at(entry: number): AbortedTransaction {

@@ -75,6 +75,8 @@ const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
 const REBUILT = '.rebuilt';
 
 export class SegmentStorage {
+  /** The cached transaction indexes that have been validated, so that each read need not do it again. */
+  readonly validated = new WeakSet<Buffer>();
   /**
    * Download and cache statistics. The hit and miss counts cover only blocks that a reader requested, not prefetched
    * ones.

@@ -1,9 +1,8 @@
 /** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
-import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { StoreError } from '../../../common/storage/store.ts';
-import { AbortedList } from '../../log/aborted-list.ts';
+import { AbortedSearch } from '../../log/aborted-list.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import { lostIn } from '../../log/recovery/holes.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
@@ -179,9 +178,9 @@ export class RemoteLog implements RemotePart, ReadSource {
       if (read === undefined) continue;
       const { records, nextOffset } = read;
       if (records.length > limits.maxBytes && !limits.minOneMessage) return nothing(from, limits);
-      const abortedTransactions =
-        limits.isolation === 'lastStable' ? await this.#aborted(records, from, nextOffset, limits) : null;
-      return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
+      const batches = { records: [records], sizeInBytes: records.length, nextOffset };
+      if (limits.isolation !== 'lastStable') return { ...batches, abortedTransactions: null };
+      return this.#abortedSearch(from, limits).withList(batches);
     }
     // No remote segment covers the offsets up to the local log start offset, because those records were lost in an
     // unclean election. Continue with the local log; readers skip the gap as they do after compaction.
@@ -189,23 +188,13 @@ export class RemoteLog implements RemotePart, ReadSource {
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
 
-  /**
-   * Finds the aborted transactions. Reads the local indexes first, so that if a local segment is deleted in the
-   * meantime, its remote copy is still searched.
-   */
-  async #aborted(
-    records: Buffer,
-    from: number,
-    to: number,
-    { client }: ReadLimits,
-  ): Promise<NonNullable<FetchData['abortedTransactions']>> {
-    const list = new AbortedList([records], this.partition.log.turnBudget, client);
-    await this.partition.log.tiered.collectAborted(from, to, list);
-    const local = list.added;
-    await collectAborted(this.#segmentsFrom(from), from, to, list);
-    // Segments overlap, so a transaction may be found twice.
-    const byFirstOffset = new Map(list.finish(local).map((each) => [integerKey(each.firstOffset), each]));
-    return [...byFirstOffset.values()];
+  /** Reads the local indexes first, so that if a local segment is deleted meanwhile, its remote copy is still searched. */
+  #abortedSearch(offset: number, limits: ReadLimits): AbortedSearch {
+    const { log } = this.partition;
+    return new AbortedSearch(offset, limits, log.turnBudget, async (from, to, into) => {
+      await log.tiered.collectAborted(from, to, into);
+      await collectAborted(this.#segmentsFrom(from), from, to, into);
+    });
   }
 
   async startFor(leader: TieredLeader): Promise<LocalStart> {

@@ -16,7 +16,7 @@ import { OffsetIndex } from '../../log/segments/offset-index.ts';
 import type { SegmentRead } from '../../log/segments/segment.ts';
 import { rebuildIndexes } from '../../log/segments/segment-index.ts';
 import { TimeIndex, type TimestampOffset } from '../../log/segments/time-index.ts';
-import { TransactionIndex } from '../../log/segments/transaction-index.ts';
+import { type InTurn, TransactionIndex } from '../../log/segments/transaction-index.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { CorruptObject, type IndexType, type SegmentStorage } from '../objects/segment-storage.ts';
 import type { Span } from './lineage.ts';
@@ -97,10 +97,15 @@ export class StoredSegment implements SearchedSegment {
     return !this.#segment.txnIndexEmpty;
   }
 
-  async transactions(): Promise<TransactionIndex> {
-    const transactions = await this.#index('transaction', (bytes) => {
+  async transactions(inTurn: InTurn = async (step) => step()): Promise<TransactionIndex> {
+    const { validated } = this.#storage;
+    const transactions = await this.#index('transaction', async (bytes) => {
       const index = new TransactionIndex(bytes);
-      return isValidTransactionIndex(index, this.#segment) ? index : undefined;
+      // Concurrent reads share a download, so another may have validated it by the time that this step runs.
+      const isValid = () => validated.has(bytes) || isValidTransactionIndex(index, this.#segment);
+      if (!(await inTurn(isValid))) return undefined;
+      validated.add(bytes);
+      return index;
     });
     transactions.truncateTo(this.#end);
     return transactions;
@@ -148,8 +153,8 @@ export class StoredSegment implements SearchedSegment {
    * Loads and parses one of the segment's indexes.
    * @param parse a function that parses the index, or returns undefined if it is corrupt
    */
-  async #index<T>(type: IndexType, parse: (bytes: Buffer) => T | undefined): Promise<T> {
-    const index = parse(await this.#orFail(this.#storage.index(this.#segment, type)));
+  async #index<T>(type: IndexType, parse: (bytes: Buffer) => T | undefined | Promise<T | undefined>): Promise<T> {
+    const index = await parse(await this.#orFail(this.#storage.index(this.#segment, type)));
     if (index !== undefined) return index;
     throw this.#failure(this.#storage.rejectIndex(this.#segment, type, 'has invalid entries'));
   }
