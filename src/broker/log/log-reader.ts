@@ -98,7 +98,8 @@ export class LogReader {
     if (this.#holeAhead(from, limits) !== undefined) return undefined;
     const bound = this.#bound(isolation);
     const abortedTransactions = isolation === 'lastStable' ? [] : null;
-    if (from >= bound) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
+    const hasRoom = maxBytes > 0 || minOneMessage;
+    if (from >= bound || !hasRoom) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
     if (abortedTransactions !== null && this.#mayHaveAborted(from)) return undefined;
     const tail = this.#log.tail.read(from, bound, maxBytes, minOneMessage);
     if (tail === undefined) return undefined;

@@ -117,6 +117,12 @@ it('shortens a long list again for the head of a read', async () => {
   }
 });
 
+it('reads nothing for a full response', async () => {
+  const { log } = await spannedLog(10);
+  const data = log.readNow(0, { maxBytes: 0, minOneMessage: false, isolation: 'lastStable' });
+  expect(data).toEqual({ records: [], sizeInBytes: 0, nextOffset: 0, abortedTransactions: [] });
+});
+
 it('stops a search when the client disconnects', async () => {
   const { log } = await spannedLog(1000);
   let steps = 0;
