@@ -108,6 +108,7 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
     // Older Fetch versions do not support zstd, so records must be read into memory to check their codec.
     mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
     find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
+    resumed: broker.scheduler.resumed,
   };
   const reads = new Fetch(session.partitions, options, context, broker).start();
   const response = (found: FetchReads): HandlerResponse | null => {

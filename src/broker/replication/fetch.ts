@@ -4,6 +4,7 @@
  * `DelayedFetch`.
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -49,6 +50,8 @@ export interface FetchOptions {
   readonly mayStayInFile: boolean;
   /** Returns the partition, or throws if this reader may not read it. Called again after a wait. */
   readonly find: (wanted: FetchPartition) => Partition;
+  /** Spreads large fetches that continue after a wait over event loop turns. Omit it if the fetch never waits. */
+  readonly resumed?: TurnBudget;
 }
 
 /** The response that will carry the records, usually the response to a client request. */
@@ -90,6 +93,8 @@ const FREE_ABORTED = 1000;
  * the searches for aborted transactions.
  */
 const MAX_COMMITTED_READS_MS = 200;
+/** A fetch of up to this many partitions takes about as long as any small request. */
+const FEW_PARTITIONS = 100;
 
 interface Progress {
   readonly reads: PartitionRead[];
@@ -301,8 +306,16 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Waits until this fetch may use the connection's response buffer, then reads all partitions. */
   #read(): FetchReads | Promise<FetchReads> {
     const turn = this.#response.responseTurn();
-    if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#readAll() : null));
-    return turn ? this.#readAll() : null;
+    if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#resume() : null));
+    if (!turn) return null;
+    return this.#hasWaited ? this.#resume() : this.#readAll();
+  }
+
+  /** Reads after a wait. One event, such as an append, can end the waits of any number of fetches. */
+  #resume(): FetchReads | Promise<FetchReads> {
+    const { client, resumed } = this.#options;
+    if (resumed === undefined || this.#partitions.length <= FEW_PARTITIONS) return this.#readAll();
+    return resumed.call(client, () => (this.#isAbandoned() ? null : this.#readAll()));
   }
 
   #readAll(): FetchReads | Promise<FetchReads> {
