@@ -26,6 +26,11 @@ const FIRST_RACK_VERSION = 11;
 const FIRST_TOPIC_ID_VERSION = 13;
 const FIRST_LEADER_HINT_VERSION = 16;
 const PARTITION_BYTES = 60;
+/**
+ * How long a fetch without a wait time may wait for memory. Its client would take an empty response for the end of the
+ * log, whereas one that long-polls expects such responses. It is below the default `request.timeout.ms`.
+ */
+const MAX_ROOM_WAIT_MS = 20_000;
 const EMPTY = Buffer.alloc(0);
 
 type Request = Decoded<typeof fetchRequest>;
@@ -91,6 +96,7 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
     // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
     client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
     maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
+    maxRoomWaitMs: request.maxWaitMs > 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : MAX_ROOM_WAIT_MS,
     minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
     maxBytes,
     isolation: isolationOf(request),

@@ -33,6 +33,8 @@ export interface ReadLimits {
   readonly client?: string;
   /** Whether the client has disconnected. A search for aborted transactions then fails at its next step. */
   readonly isAbandoned?: () => boolean;
+  /** Called before a batch that exceeds `maxBytes` is read into memory. If it throws, the read fails with that error. */
+  readonly reserveBatch?: (bytes: number) => void;
 }
 
 /** The size of an aborted transaction in a Fetch response. */

@@ -130,7 +130,8 @@ export class LogReader {
   }
 
   async #readSegments(from: number, bound: number, limits: ReadLimits): Promise<FetchData> {
-    const { maxBytes, minOneMessage, isolation } = limits;
+    const { maxBytes, minOneMessage, isolation, reserveBatch } = limits;
+    const { buffers } = this.#log.tail;
     let segment = (this.#log.segments.floor(from) ?? this.#log.segments.first())?.[1];
     while (segment !== undefined) {
       this.#checkReadable();
@@ -139,7 +140,7 @@ export class LogReader {
         const located = await this.#locate(segment, from, end, limits);
         if (located !== undefined) return located;
       }
-      const read = await this.#orFail(segment.read(from, end, maxBytes, minOneMessage, this.#log.tail.buffers));
+      const read = await this.#orFail(segment.read(from, end, maxBytes, minOneMessage, buffers, reserveBatch));
       if (read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) !== from)) {
         await this.#verifySearch(segment, from);
       }
@@ -175,7 +176,9 @@ export class LogReader {
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
     if (!segment.isSendable) return undefined;
     const committed = Math.min(bound, this.#log.highWatermark);
-    const found = await this.#orFail(locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes));
+    const found = await this.#orFail(
+      locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes, limits.minOneMessage),
+    );
     if (found === undefined) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
     if (baseOffset !== from) await this.#verifySearch(segment, from);
@@ -196,7 +199,7 @@ export class LogReader {
     }
     const abortedTransactions = await this.#abortedSearch(from, limits).completeList(nextOffset);
     if (abortedTransactions !== undefined) return { records: [], region, sizeInBytes, nextOffset, abortedTransactions };
-    // A long list can be shortened only if the records are read. The first batch is known to be within the limits.
+    // A long list can be shortened only if the records are read. The limits are known to allow the first batch.
     const maxBytes = Math.min(sizeInBytes, LONG_READ_BYTES);
     return this.read(from, { ...limits, maxBytes, minOneMessage: true, mayStayInFile: false });
   }

@@ -211,8 +211,9 @@ export class TailCache {
 
   #lend(memory: Buffer, start: number, end: number): Buffer {
     if (end - start < MIN_SHARED_BYTES) return copyOf(memory, start, end);
-    this.#budget.buffers.retain(memory);
-    return end - start === memory.length ? memory : memory.subarray(start, end);
+    const { buffers } = this.#budget;
+    buffers.retain(memory);
+    return end - start === memory.length ? memory : buffers.fit(memory.subarray(start, end));
   }
 
   /** Returns the position of the first batch that ends after `offset`, which must be below `chunk.nextOffset`. */

@@ -1,4 +1,5 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 /** The client name under which the memory used by all follower fetches is tracked. */
 export const FOLLOWERS = 'followers';
@@ -9,16 +10,24 @@ export const THIS_BROKER = 'this broker';
  * limit.
  */
 const FOLLOWERS_RESERVE = 1 / 8;
+/** A fetch can always return a first batch of this size. The tail cache holds none that is larger. */
+const ASSURED_BATCH_BYTES = 2 * 1024 ** 2;
+
+/** Thrown by `FetchMemory.admitBatch`. The read can be repeated once the client has received its other responses. */
+export class NoRoomForBatch extends Error {}
 
 /**
  * Tracks the bytes of fetch responses that were read but not yet sent, across all connections. Once a client has
  * exhausted its share, each of its fetches returns only one batch, so that it still makes progress. Total usage can
- * therefore exceed the limit by the follower reserve plus one batch per connection.
+ * therefore exceed the limit by what followers hold, `ASSURED_BATCH_BYTES` per connection, and one larger batch per
+ * client.
  */
 export class FetchMemory {
   readonly #limitBytes: number;
   readonly #shares: FairMemory;
   #followerBytes = 0;
+  /** The fetches and remote reads that hold a batch above `ASSURED_BATCH_BYTES`, by client. */
+  readonly #batchHolders = new Map<string, Set<object>>();
 
   /** @param limitBytes `samsa.fetch.max.in.flight.bytes` */
   constructor(limitBytes: number) {
@@ -35,6 +44,29 @@ export class FetchMemory {
     if (client !== FOLLOWERS) return this.#shares.available(client);
     const reserveBytes = Math.floor(this.#limitBytes * FOLLOWERS_RESERVE) - this.#followerBytes;
     return Math.max(0, this.#limitBytes - this.heldBytes, reserveBytes);
+  }
+
+  /**
+   * Allows `holder` to exceed its read limit for one batch, which it must then charge with `take`. A large batch has to
+   * fit in the client's share, unless it is the client's only one, so no client depends on another for progress.
+   * Followers are exempt, because they have few connections and one that stalls must not hold up the others.
+   * @throws NoRoomForBatch
+   */
+  admitBatch(client: string, holder: object, bytes: number): void {
+    if (bytes <= ASSURED_BATCH_BYTES || client === FOLLOWERS) return;
+    const holders = getOrInsert(this.#batchHolders, client, () => new Set<object>());
+    const hasOthers = holders.size > (holders.has(holder) ? 1 : 0);
+    if (hasOthers && bytes > this.available(client)) {
+      throw new NoRoomForBatch(`a batch of ${bytes} bytes does not fit in the client's share of fetch memory`);
+    }
+    holders.add(holder);
+  }
+
+  /** Ends the admission of `holder`, if it has one. */
+  dismiss(client: string, holder: object): void {
+    if (this.#batchHolders.size === 0) return;
+    const holders = this.#batchHolders.get(client);
+    if (holders?.delete(holder) === true && holders.size === 0) this.#batchHolders.delete(client);
   }
 
   take(client: string, bytes: number): void {

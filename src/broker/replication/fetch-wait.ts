@@ -26,7 +26,7 @@ export interface Found {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly availableBytes: number;
-  /** Set while a remote storage read is in flight. */
+  /** Set while a remote storage read is in flight, or the first batch has no room in memory. */
   readonly pending?: PendingRead;
 }
 

@@ -12,7 +12,8 @@ import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, Isolation } from '../log/log.ts';
-import type { FetchMemory } from './fetch-memory.ts';
+import type { PendingRead } from '../log/remote-part.ts';
+import { type FetchMemory, NoRoomForBatch } from './fetch-memory.ts';
 import { FetchWait, type Standing } from './fetch-wait.ts';
 import type { ParkedRequests } from './parked-requests.ts';
 import type { Partition } from './partition.ts';
@@ -33,6 +34,8 @@ export interface FetchOptions {
   /** The client whose share of `FetchMemory` the fetched records count against. */
   readonly client: string;
   readonly maxWaitMs: number;
+  /** How long to keep trying while the first batch has no room in memory. By default, the fetch tries twice. */
+  readonly maxRoomWaitMs?: number;
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly isolation: Isolation;
@@ -96,6 +99,9 @@ const MAX_COMMITTED_READS_MS = 200;
 /** A fetch of up to this many partitions takes about as long as any small request. */
 const FEW_PARTITIONS = 100;
 
+/** A fetch whose first batch has no room in memory reads again after this delay. */
+const WAIT_FOR_ROOM: PendingRead = { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: 100 };
+
 interface Progress {
   readonly reads: PartitionRead[];
   bytesLeft: number;
@@ -120,6 +126,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   #held: Buffer[] = [];
   #hasWaited = false;
   #mayWait = true;
+  #roomWaitedMs = 0;
   #endWait: (() => void) | undefined;
 
   constructor(partitions: readonly FetchPartition[], options: FetchOptions, response: FetchOutcome, ports: FetchPorts) {
@@ -265,10 +272,18 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.#response.fullAtMs = undefined;
     this.#response.waitEnded();
     try {
-      this.#when(this.#read(), (reads) => this.#finish(reads));
+      this.#when(this.#read(), (reads) =>
+        this.#keepsWaitingForRoom(reads) ? this.#park(reads!) : this.#finish(reads),
+      );
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  #keepsWaitingForRoom(reads: FetchReads): boolean {
+    if (reads === null || !reads.some(({ pending }) => pending === WAIT_FOR_ROOM)) return false;
+    this.#roomWaitedMs += WAIT_FOR_ROOM.maxWaitMs;
+    return this.#roomWaitedMs < (this.#options.maxRoomWaitMs ?? 0) && this.#mustWait(reads);
   }
 
   // Memory accounting
@@ -282,6 +297,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   #release(): void {
     const { fetchMemory, buffers } = this.#ports;
     fetchMemory.release(this.#options.client, this.#heldBytes);
+    fetchMemory.dismiss(this.#options.client, this);
     this.#heldBytes = 0;
     this.#abortedCount = 0;
     this.#hasRegions = false;
@@ -473,20 +489,51 @@ export class Fetch extends SyncPromise<FetchReads> {
     }
     const { logStartOffset, localStartOffset } = partition.log;
     if (wanted.fetchOffset < localStartOffset && wanted.fetchOffset >= logStartOffset) {
-      return this.#readRemote(standing, wanted, bytesLeft, minOneMessage);
+      try {
+        return this.#readRemote(standing, wanted, bytesLeft, minOneMessage);
+      } catch (error) {
+        return waitForRoom(standing, error);
+      }
     }
     const { fetchMemory } = this.#ports;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const isAbandoned = () => this.#isAbandoned();
-    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true, client, isAbandoned };
+    let reservedBytes = 0;
+    const reserve = (bytes: number): void => {
+      fetchMemory.release(client, reservedBytes);
+      fetchMemory.take(client, bytes);
+      reservedBytes = bytes;
+    };
+    const reserveBatch = (bytes: number): void => {
+      reserve(0);
+      fetchMemory.admitBatch(client, this, bytes);
+      reserve(bytes);
+    };
+    const limits = {
+      maxBytes,
+      minOneMessage,
+      isolation,
+      mayStayInFile,
+      stopsAtHoles: true,
+      client,
+      isAbandoned,
+      reserveBatch,
+    };
     const data = partition.read(wanted.fetchOffset, limits);
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.
-    fetchMemory.take(client, maxBytes);
-    return data
-      .finally(() => fetchMemory.release(client, maxBytes))
-      .then((late) => this.#took(standing, wanted, late, minOneMessage));
+    reserve(maxBytes);
+    return data.then(
+      (late) => {
+        reserve(0);
+        return this.#took(standing, wanted, late, minOneMessage);
+      },
+      (error) => {
+        reserve(0);
+        return waitForRoom(standing, error);
+      },
+    );
   }
 
   /**
@@ -505,6 +552,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
+    if (found.sizeInBytes > maxBytes) this.#ports.fetchMemory.admitBatch(client, this, found.sizeInBytes);
     // Respond without waiting for more records. Waiting would release these records, and they would have to be read
     // from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
@@ -521,6 +569,12 @@ export class Fetch extends SyncPromise<FetchReads> {
     const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
     return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
   }
+}
+
+/** Returns the result of a read whose batch had no room in memory. Rethrows any other error. */
+function waitForRoom(standing: Standing, error: unknown): PartitionRead {
+  if (!(error instanceof NoRoomForBatch)) throw error;
+  return { ...readOf(standing, NO_RECORDS, 0, 0), pending: WAIT_FOR_ROOM };
 }
 
 function isRepeated({ pending }: PartitionRead): boolean {

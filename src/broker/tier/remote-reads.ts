@@ -3,6 +3,7 @@
  * the next fetch from that offset, so fetches need not block and slow reads still complete.
  */
 import { FairPool } from '../../common/collections/fair-pool.ts';
+import { fitted } from '../../common/collections/kept-copy.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { listForHead } from '../log/aborted-list.ts';
@@ -153,11 +154,18 @@ export class RemoteReads {
       if (this.#reads.get(key) !== read) return;
       const { result } = read;
       this.#hold(read, result === undefined ? 0 : result.sizeInBytes + abortedCount(result) * ABORTED_HEAP_BYTES);
+      if (result === undefined) this.#ports.fetchMemory.dismiss(client, read);
       if (read.isAhead && read.result === undefined) this.#drop(key);
       else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#expire(key, read));
       source.readEnded();
     };
-    source.read(from, { ...limits, minOneMessage: true }).then(
+    const reserveBatch = (bytes: number): void => {
+      if (this.#reads.get(key) !== read) return;
+      this.#hold(read, 0);
+      this.#ports.fetchMemory.admitBatch(client, read, bytes);
+      this.#hold(read, bytes);
+    };
+    source.read(from, { ...limits, minOneMessage: true, reserveBatch }).then(
       (result) => end({ result }),
       (failure) => end({ failure }),
     );
@@ -182,6 +190,7 @@ export class RemoteReads {
     const read = this.#reads.get(key)!;
     read.expiry?.cancel();
     this.#hold(read, 0);
+    this.#ports.fetchMemory.dismiss(read.client, read);
     this.#reads.delete(key);
   }
 }
@@ -195,6 +204,6 @@ function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLim
   const [bytes] = data.records;
   if (bytes === undefined || bytes.length <= maxBytes) return data;
   const { end, nextOffset } = cutBatches(bytes, from, data.nextOffset, maxBytes, minOneMessage);
-  const head = { records: end === 0 ? [] : [bytes.subarray(0, end)], sizeInBytes: end, nextOffset };
+  const head = { records: end === 0 ? [] : [fitted(bytes.subarray(0, end))], sizeInBytes: end, nextOffset };
   return { ...head, abortedTransactions: data.abortedTransactions && listForHead(data.abortedTransactions, head) };
 }

@@ -6,6 +6,7 @@
  * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
  */
 import { freeMemory } from '../platform/free-memory.ts';
+import { isSmallSlice } from './kept-copy.ts';
 
 /** Smaller buffers are not pooled: Node cuts them from a pool of its own. */
 export const MIN_POOLED_BYTES = 4 * 1024;
@@ -76,6 +77,15 @@ export class BufferPool {
    */
   takeToKeep(bytes: number): Buffer {
     return bytes < MIN_POOLED_BYTES ? Buffer.allocUnsafeSlow(bytes) : this.take(bytes);
+  }
+
+  /** Like `fitted`, for a view that the caller owns. The caller owns the result instead. */
+  fit(view: Buffer): Buffer {
+    if (!isSmallSlice(view)) return view;
+    const copy = this.takeToKeep(view.length);
+    copy.set(view);
+    this.release(view);
+    return copy;
   }
 
   /** Whether `view` points into pooled memory, in which case its owners must release it. */

@@ -9,6 +9,19 @@ export function keptCopy(bytes: Uint8Array): Buffer {
 }
 
 /**
+ * Whether `view` keeps more than three times its size in memory. A read that ends at a batch boundary usually fills over
+ * a third of its buffer, and so is not worth copying.
+ */
+export function isSmallSlice(view: Buffer): boolean {
+  return 3 * view.length < view.buffer.byteLength;
+}
+
+/** Returns `view`, or a copy if it is a small slice. Use it for bytes that are charged by their length. */
+export function fitted(view: Buffer): Buffer {
+  return isSmallSlice(view) ? keptCopy(view) : view;
+}
+
+/**
  * Wraps the bytes in a `Buffer` without copying them. This is needed because a `Buffer` arrives in a worker thread as a
  * plain `Uint8Array`.
  */

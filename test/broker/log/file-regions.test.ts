@@ -74,7 +74,9 @@ describe('file region reads', () => {
         const from = Math.floor(random.float() * log.logEndOffset);
         const maxBytes = Math.floor(random.float() * 700_000);
         const response = await read(log, from, maxBytes, isolation, true);
-        const wanted = wantedOf(stored, from, bound, maxBytes);
+        // If a region is possible, an oversized first batch is one too.
+        const firstBytes = stored.find(({ lastOffset }) => lastOffset >= from)!.bytes.length;
+        const wanted = wantedOf(stored, from, bound, maxBytes < 128 * 1024 ? maxBytes : Math.max(maxBytes, firstBytes));
         if (response.region === undefined) {
           expect(wanted.length).toBeLessThan(128 * 1024);
           continue;

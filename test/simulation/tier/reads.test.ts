@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { MAX_SEARCHES } from '../../../src/broker/log/time-searches.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
@@ -200,6 +201,26 @@ it('remote reads use at most half of the fetch memory, and release that memory w
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(3000);
   await world.run(20_000);
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(0);
+});
+
+it('a client downloads batches that exceed its share of the fetch memory one at a time', async () => {
+  const value = Buffer.alloc(2_200_000, 'v');
+  const world = await TieredCluster.start({
+    partitions: 3,
+    settings: { 'samsa.fetch.max.in.flight.bytes': '1000000' },
+    configs: { 'max.message.bytes': '3000000', 'internal.segment.bytes': '2200200' },
+  });
+  for (const partition of [0, 1, 2]) {
+    await world.append(() => buildBatch([{ key: null, value, timestamp: Math.floor(world.time.now()) }]), partition);
+    await world.write(1, { partition });
+  }
+  for (const partition of [0, 1, 2]) await world.tiered(partition);
+  const served = async (offsets: number[]) =>
+    (await world.fetch(offsets)).flatMap(({ values }, partition) => (values.length > 0 ? [partition] : []));
+  expect(await served([0, 0, 0])).toHaveLength(1);
+  expect(await world.metric('samsa_network_fetched_bytes')).toBeLessThan(value.length);
+  for (const partition of [0, 1, 2]) expect(await served([2, 2, 2].with(partition, 0))).toEqual([partition]);
+  expect(await world.metric('remotefetcherrors_total')).toBe(0);
 });
 
 it('a follower also serves remote records', async () => {

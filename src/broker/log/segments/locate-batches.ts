@@ -25,14 +25,17 @@ export async function locateBatches(
   bound: number,
   minBytes: number,
   maxBytes: number,
+  minOneMessage = false,
 ): Promise<LocatedBatches | undefined> {
   const before = await segment.startFor(from);
   let baseOffset = from;
+  let firstBatchBytes = 0;
   const position = await walkHeaders(segment, before, (buffer, at) => {
     baseOffset = baseOffsetAt(buffer, at);
+    firstBatchBytes = batchSizeAt(buffer, at);
     return lastOffsetAt(buffer, at) < from;
   });
-  const limit = Math.min(position + maxBytes, segment.sizeInBytes);
+  const limit = Math.min(position + Math.max(maxBytes, minOneMessage ? firstBatchBytes : 0), segment.sizeInBytes);
   if (limit - position < minBytes) return undefined;
   const known = await segment.startFor(bound - 1, limit);
   let nextOffset = from;

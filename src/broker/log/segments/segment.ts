@@ -229,6 +229,7 @@ export class Segment {
    * Returns `undefined` if the segment ends before `from`, and an empty result if the first batch exceeds the limits.
    * Rejects with CORRUPT_MESSAGE if a batch has an invalid size.
    * @param buffers the pool from which the result is allocated; the caller then owns that buffer
+   * @param reserveBatch see `ReadLimits.reserveBatch`
    */
   async read(
     from: number,
@@ -236,6 +237,7 @@ export class Segment {
     maxBytes: number,
     minOneMessage: boolean,
     buffers: BufferPool,
+    reserveBatch?: (bytes: number) => void,
   ): Promise<SegmentRead | undefined> {
     let position = await this.startFor(from);
     let wantBytes = maxBytes + READ_SLACK_BYTES;
@@ -247,7 +249,9 @@ export class Segment {
       const inMemory = this.#file.current?.readNow(taken, position) ?? 0;
       const buffer = inMemory === length ? taken : await this.#readAt(position, taken, inMemory);
       const cut = cutBatches(buffer, from, bound, maxBytes, minOneMessage);
-      if (cut.end > cut.start) return { records: buffer.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
+      if (cut.end > cut.start) {
+        return { records: buffers.fit(buffer.subarray(cut.start, cut.end)), nextOffset: cut.nextOffset };
+      }
       buffers.release(buffer);
       // A short read is not an error if the segment was truncated in the meantime.
       const isShort = buffer.length < length && size === this.#sizeInBytes;
@@ -257,6 +261,7 @@ export class Segment {
         const isWhole = cut.start + cut.firstBatchBytes <= buffer.length;
         if (isWhole || (cut.firstBatchBytes > maxBytes && !minOneMessage))
           return { records: NOTHING, nextOffset: from };
+        if (cut.firstBatchBytes > maxBytes) reserveBatch?.(cut.firstBatchBytes);
         wantBytes = Math.max(maxBytes, cut.firstBatchBytes);
       } else if (hasHeaderAt(buffer, cut.resume)) {
         return { records: NOTHING, nextOffset: from };

@@ -7,6 +7,7 @@ import type { FetchData, ReadLimits } from '../../log/log.ts';
 import { lostIn } from '../../log/recovery/holes.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { collectAborted } from '../../log/segments/transaction-index.ts';
+import { NoRoomForBatch } from '../../replication/fetch-memory.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
@@ -150,6 +151,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.#checkStored(from);
     this.counts.fetchRequests++;
     const data = await this.#noteFailure(this.#read(from, limits)).catch((err) => {
+      if (err instanceof NoRoomForBatch) throw err;
       this.counts.fetchErrors++;
       this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
       throw err;
@@ -174,7 +176,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     // records from remote storage.
     const { localStartOffset } = this;
     for (const segment of this.#segmentsFrom(from)) {
-      const read = await segment.read(from, bound, limits.maxBytes);
+      const read = await segment.read(from, bound, limits.maxBytes, limits.reserveBatch);
       if (read === undefined) continue;
       const { records, nextOffset } = read;
       if (records.length > limits.maxBytes && !limits.minOneMessage) return nothing(from, limits);
