@@ -272,18 +272,21 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.#response.fullAtMs = undefined;
     this.#response.waitEnded();
     try {
-      this.#when(this.#read(), (reads) =>
-        this.#keepsWaitingForRoom(reads) ? this.#park(reads!) : this.#finish(reads),
-      );
+      this.#when(this.#read(), (reads) => this.#finishOrWaitForRoom(reads));
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  #keepsWaitingForRoom(reads: FetchReads): boolean {
-    if (reads === null || !reads.some(({ pending }) => pending === WAIT_FOR_ROOM)) return false;
+  #finishOrWaitForRoom(reads: FetchReads): void {
+    const { maxWaitMs, maxRoomWaitMs } = this.#options;
+    if (maxRoomWaitMs === undefined || !reads?.some(hasNoRoom) || !this.#mustWait(reads)) {
+      this.#finish(reads);
+      return;
+    }
     this.#roomWaitedMs += WAIT_FOR_ROOM.maxWaitMs;
-    return this.#roomWaitedMs < (this.#options.maxRoomWaitMs ?? 0) && this.#mustWait(reads);
+    if (this.#roomWaitedMs < maxRoomWaitMs) this.#park(reads);
+    else this.#finish(maxWaitMs > 0 ? reads : reads.map(failedIfNoRoom));
   }
 
   // Memory accounting
@@ -322,20 +325,20 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Waits until this fetch may use the connection's response buffer, then reads all partitions. */
   #read(): FetchReads | Promise<FetchReads> {
     const turn = this.#response.responseTurn();
-    if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#resume() : null));
+    if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#resume(this.#noProgress()) : null));
     if (!turn) return null;
-    return this.#hasWaited ? this.#resume() : this.#readAll();
+    return this.#hasWaited ? this.#resume(this.#noProgress()) : this.#readOn(this.#noProgress());
   }
 
-  /** Reads after a wait. One event, such as an append, can end the waits of any number of fetches. */
-  #resume(): FetchReads | Promise<FetchReads> {
+  /** Reads after a wait or a file read. Any number of those can end at once, for example with one append. */
+  #resume(progress: Progress): FetchReads | Promise<FetchReads> {
     const { client, resumed } = this.#options;
-    if (resumed === undefined || this.#partitions.length <= FEW_PARTITIONS) return this.#readAll();
-    return resumed.call(client, () => (this.#isAbandoned() ? null : this.#readAll()));
+    if (resumed === undefined || this.#partitions.length <= FEW_PARTITIONS) return this.#readOn(progress);
+    return resumed.call(client, () => (this.#isAbandoned() ? null : this.#readOn(progress)));
   }
 
-  #readAll(): FetchReads | Promise<FetchReads> {
-    return this.#readOn({ reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#response.hasRecords });
+  #noProgress(): Progress {
+    return { reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#response.hasRecords };
   }
 
   /** The first call starts the timer. */
@@ -368,7 +371,7 @@ export class Fetch extends SyncPromise<FetchReads> {
           // The connection limits no longer count this fetch, so it must not keep its records.
           if (this.#isAbandoned()) return null;
           addTo(progress, late);
-          return this.#readOn(progress);
+          return this.#resume(progress);
         });
       }
       wanted.quiet = this.#isQuiet(read, wanted) ? read : undefined;
@@ -575,6 +578,17 @@ export class Fetch extends SyncPromise<FetchReads> {
 function waitForRoom(standing: Standing, error: unknown): PartitionRead {
   if (!(error instanceof NoRoomForBatch)) throw error;
   return { ...readOf(standing, NO_RECORDS, 0, 0), pending: WAIT_FOR_ROOM };
+}
+
+function hasNoRoom({ pending }: PartitionRead): boolean {
+  return pending === WAIT_FOR_ROOM;
+}
+
+/** A client that does not long-poll would take an empty result for the end of the log, so it gets a retriable error. */
+function failedIfNoRoom(read: PartitionRead): PartitionRead {
+  if (!hasNoRoom(read)) return read;
+  const message = "the next batch does not fit in the client's share of fetch memory";
+  return failedRead(new KafkaError('REPLICA_NOT_AVAILABLE', message), read.partition);
 }
 
 function isRepeated({ pending }: PartitionRead): boolean {

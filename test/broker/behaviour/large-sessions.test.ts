@@ -89,3 +89,20 @@ it.each([
   for (const step of steps) step();
   expect((await response).responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(0);
 });
+
+it('a large fetch continues after a file read only when the event loop turn has time left', async () => {
+  const { client, endPoll } = await prepared();
+  await endPoll();
+  const { read } = Partition.prototype;
+  const reads = vi.spyOn(Partition.prototype, 'read').mockImplementationOnce(async function (this: Partition, ...args) {
+    return read.apply(this, args);
+  });
+  const deferred = vi.spyOn(TurnBudget.prototype, 'run').mockImplementationOnce(() => {});
+  const topics = Array.from({ length: 500 }, () => topicsOf('orders', 1)).flat();
+  const response = client.request(api.fetch, 12, { sessionEpoch: -1, topics });
+  await Promise.race([response, vi.waitUntil(() => deferred.mock.calls.length > 0)]);
+  expect(reads).toHaveBeenCalledTimes(1);
+  deferred.mock.calls[0]![1]();
+  await response;
+  expect(reads).toHaveBeenCalledTimes(500);
+});

@@ -36,11 +36,15 @@ describe('a batch that exceeds the fetch memory', () => {
     await replicas.append(textOf(LARGE_BYTES));
     const unsent: (() => void)[] = [];
     const sizes: number[] = [];
+    const errors: (string | undefined)[] = [];
     const start = (options: Partial<FetchOptions> = {}, id?: number): void => {
       const reads = replicas.startFetch(id, { fetchOffset: 0 }, options, 1, {
         onResponseSent: (sent) => unsent.push(sent),
       });
-      void Promise.resolve(reads).then((found) => sizes.push(found![0]!.recordsBytes));
+      void Promise.resolve(reads).then((found) => {
+        sizes.push(found![0]!.recordsBytes);
+        errors.push(found![0]!.error?.error);
+      });
     };
     const pass = async (ms: number): Promise<void> => {
       for (let left = ms; left >= 0; left -= 100) {
@@ -48,7 +52,7 @@ describe('a batch that exceeds the fetch memory', () => {
         if (left > 0) await replicas.clock.advance(100);
       }
     };
-    return { replicas, unsent, sizes, start, pass, size: replicas.leader.log.sizeInBytes };
+    return { replicas, unsent, sizes, errors, start, pass, size: replicas.leader.log.sizeInBytes };
   }
 
   it('is held once per client, however many connections fetch it', async () => {
@@ -80,5 +84,14 @@ describe('a batch that exceeds the fetch memory', () => {
     expect(sizes).toEqual([size, size]);
     unsent.pop()!();
     expect(replicas.fetchMemory.heldBytes).toBe(0);
+  });
+
+  it('fails a fetch that would take an empty response for the end of the log, but not a long poll', async () => {
+    const { errors, start, pass } = await withLargeBatch();
+    start();
+    start({ maxWaitMs: 300, maxRoomWaitMs: 300 });
+    start({ maxWaitMs: 0, maxRoomWaitMs: 500 });
+    await pass(500);
+    expect(errors).toEqual([undefined, undefined, 'REPLICA_NOT_AVAILABLE']);
   });
 });
