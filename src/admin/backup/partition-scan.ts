@@ -1,5 +1,6 @@
 /** Locates the restore's point in time within one partition, and then selects the batches that precede it. */
 
+import { MAX_COPIED_BATCH_BYTES } from '../../../protocol/mirror.ts';
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { controlType } from '../../../protocol/records/control.ts';
@@ -53,6 +54,8 @@ export class PartitionScan {
   abortedCount = 0;
   /** Where compaction has first removed records that the previous backup does not have, or an offset before that. */
   firstGap = Number.POSITIVE_INFINITY;
+  /** The batches above `MAX_COPIED_BATCH_BYTES`, even after the point in time. */
+  readonly largeBatches: { readonly offset: number; readonly bytes: number }[] = [];
   #nextOffset: number;
   /** The base sequence of the last non-transactional batch of each producer: restored, and not or not yet restored. */
   readonly #sequences = new Map<IntegerKey, number>();
@@ -81,6 +84,8 @@ export class PartitionScan {
       this.firstGap = Math.min(this.firstGap, this.#nextOffset);
     this.#nextOffset = Math.max(this.#nextOffset, batch.nextOffset);
     if (isEmpty(batch)) return;
+    if (batch.sizeInBytes > MAX_COPIED_BATCH_BYTES && batch.nextOffset > this.source.startOffset)
+      this.largeBatches.push({ offset: batch.baseOffset, bytes: batch.sizeInBytes });
     this.firstTimestampMs ??= batch.maxTimestamp;
     this.#lastBatchMs = batch.maxTimestamp;
     const { requestedEnd } = this.source;

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import { batchLimitAdvice, checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -46,7 +46,7 @@ import {
   type SkippedGroup,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
-import { totalLimit } from '../copy/limits.ts';
+import { brokerLimits, totalLimit } from '../copy/limits.ts';
 import {
   CopyBudget,
   CopyTotal,
@@ -638,6 +638,12 @@ async function planRestore(
     warn(
       `the topics have ${aborted} aborted transactions, so the restore may stop until you raise ${MAX_ABORTS_CONFIG}`,
     );
+  }
+  const largest = dataLogs
+    .flatMap((each) => scanOf(each).largeBatches.filter(({ offset }) => offset < endOf(each)))
+    .reduce((max, { bytes }) => Math.max(max, bytes), 0);
+  if (largest > 0 && largest > Math.min(...(await brokerLimits(cluster, 'message.max.bytes')))) {
+    warn(`the topics have a batch of ${largest} bytes, at which the restore stops. ${batchLimitAdvice(largest)}`);
   }
 
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));

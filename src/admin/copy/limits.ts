@@ -7,7 +7,12 @@ import { valuesOf } from './topics.ts';
 
 /** The sum of a config over all brokers. It is infinite if the user may not read it. */
 export async function totalLimit(cluster: Cluster, key: string): Promise<number> {
-  let total = 0;
+  return (await brokerLimits(cluster, key)).reduce((sum, limit) => sum + limit, 0);
+}
+
+/** The value of a config on each broker. It is infinite if the user may not read it. */
+export async function brokerLimits(cluster: Cluster, key: string): Promise<number[]> {
+  const limits: number[] = [];
   for (const { nodeId } of (await cluster.retrying(() => cluster.metadata([]))).brokers) {
     const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
     const configs = await cluster
@@ -16,9 +21,9 @@ export async function totalLimit(cluster: Cluster, key: string): Promise<number>
         if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return [];
         throw failure;
       });
-    total += Number(valuesOf(configs)[key] ?? Number.POSITIVE_INFINITY);
+    limits.push(Number(valuesOf(configs)[key] ?? Number.POSITIVE_INFINITY));
   }
-  return total;
+  return limits;
 }
 
 /** Like `items.map(convert)`, but lets a broker that runs this serve its clients in between. */

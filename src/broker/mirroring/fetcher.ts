@@ -10,7 +10,7 @@ import {
   ConfigResourceType,
   EARLIEST_TIMESTAMP,
 } from '../../../protocol/constants.ts';
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { FETCH, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
@@ -45,6 +45,7 @@ const MAX_WAIT_MS = 250;
 const MIN_EMPTY_FETCH_MS = 50;
 const FIRST_BACKOFF_MS = 100;
 const MAX_BACKOFF_MS = 2_000;
+const RETRIES_AT_MAX_BACKOFF = Math.ceil(Math.log2(MAX_BACKOFF_MS / FIRST_BACKOFF_MS));
 /** The last Fetch version that identifies topics by name, for sources without topic IDs. */
 const FETCH_BY_NAME_VERSION = 12;
 const MAX_ERROR_CHARS = 1_000;
@@ -274,6 +275,9 @@ export class MirrorFetcher {
         if (slices.isOver) await slices.pause();
         await copy.take(fetchOffset, found);
       } catch (failure) {
+        // A limit is slow to change, and each attempt downloads the refused batches again.
+        if (failure instanceof KafkaError && failure.error === 'POLICY_VIOLATION')
+          this.#retries = RETRIES_AT_MAX_BACKOFF;
         copy.interrupt(reasonOf(failure));
       }
     }

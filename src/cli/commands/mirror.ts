@@ -123,11 +123,12 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   const reported = new Set<string>();
   let mostLag = 0;
   let warnings: readonly string[] = [];
-  const onProgress = ({ lag, waitingFor, problems, notes }: MirrorStatus): void => {
+  const onProgress = ({ lag, waitingFor, topics, problems, notes }: MirrorStatus): void => {
     // Keep every note, because a status has none while the coordinator restarts, or once the promotion is decided.
     warnings = [...new Set([...warnings, ...notes])];
     if (dryRun) return;
-    for (const line of [...notes, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {
+    const stalled = topics.find(({ problem }) => problem !== null)?.problem ?? null;
+    for (const line of [...notes, stalled, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {
       if (line === null || reported.has(line)) continue;
       reported.add(line);
       stderr.write(`${line}\n`);
