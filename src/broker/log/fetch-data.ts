@@ -34,7 +34,7 @@ export interface ReadLimits {
   /** Whether the client has disconnected. A search for aborted transactions then fails at its next step. */
   readonly isAbandoned?: () => boolean;
   /** Called before a batch that exceeds `maxBytes` is read into memory. If it throws, the read fails with that error. */
-  readonly reserveBatch?: (bytes: number) => void;
+  readonly reserveBatch?: ReserveBatch;
 }
 
 /** The size of an aborted transaction in a Fetch response. */
@@ -45,3 +45,6 @@ export const ABORTED_HEAP_BYTES = 100;
 export function abortedCount({ abortedTransactions }: Pick<FetchData, 'abortedTransactions'>): number {
   return abortedTransactions?.length ?? 0;
 }
+
+/** Called with the size of a large batch before it is read. It may throw to prevent the read. */
+export type ReserveBatch = (bytes: number) => void;

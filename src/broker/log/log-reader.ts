@@ -6,13 +6,13 @@ import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TurnBudget } from '../../common/async/scheduler.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
-import { runElsewhere, tryHere } from '../../common/records/decompression.ts';
+import { isCheapToWalk, runElsewhere, tryHere } from '../../common/records/decompression.ts';
 import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
-import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
+import type { FetchData, Isolation, ReadLimits, ReserveBatch } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
-import { baseOffsetAt } from './segments/batch-walk.ts';
+import { baseOffsetAt, type LocatedBatch } from './segments/batch-walk.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
 import { collectAborted } from './segments/transaction-index.ts';
@@ -45,7 +45,7 @@ export class LogReader {
   readonly #budget: TurnBudget;
   readonly #onCorruption: (offset: number) => void;
 
-  /** @param executor searches large compressed batches; without it, the search runs on the event loop */
+  /** @param executor searches large batches; without it, the search runs on the event loop */
   constructor(
     log: LogState,
     requireRemote: () => RemotePart,
@@ -224,26 +224,34 @@ export class LogReader {
   }
 
   offsetForTimestamp(timestamp: number | bigint, searcher: Searcher): Promise<OffsetAtTimestamp | null> {
-    return this.#search(searcher, (tier) => this.#searchTimestamp(timestamp, searcher, tier));
+    return this.#search(searcher, (tier, reserve) => this.#searchTimestamp(timestamp, searcher, tier, reserve));
   }
 
   /** Searches in a local turn, and again in a remote one if it turns out that remote storage must be read. */
-  async #search(searcher: Searcher, search: (tier: Tier) => Promise<Searched>): Promise<OffsetAtTimestamp | null> {
+  async #search(
+    searcher: Searcher,
+    search: (tier: Tier, reserve?: ReserveBatch) => Promise<Searched>,
+  ): Promise<OffsetAtTimestamp | null> {
     for (let tier: Tier = 'local'; ; tier = 'remote') {
-      const found = await searcher.inTurn(tier, () => this.#orFail(search(tier)));
+      const found = await searcher.inTurn(tier, (reserve) => this.#orFail(search(tier, reserve)));
       if (found !== 'remote') return found;
     }
   }
 
-  async #searchTimestamp(timestamp: number | bigint, requester: Requester, tier: Tier): Promise<Searched> {
+  async #searchTimestamp(
+    timestamp: number | bigint,
+    requester: Requester,
+    tier: Tier,
+    reserve?: ReserveBatch,
+  ): Promise<Searched> {
     const { logStartOffset } = this.#log;
     const roughly = notAfter(timestamp);
     for (const { segment, isRemote } of this.#eachSegment()) {
       if ((await segment.largestTimestamp()).timestamp < roughly) continue;
       if (isRemote && tier === 'local') return 'remote';
       const before = await segment.withIndexes(({ times }) => times.lookup(roughly).offset);
-      const position = await segment.startFor(Math.max(before, logStartOffset));
-      for await (const batch of this.#liveBatches(segment, position, requester.signal)) {
+      const scan = segment.scanFrom(Math.max(before, logStartOffset), reserve);
+      for await (const batch of this.#liveBatches(scan, requester.signal)) {
         if (batch.maxTimestamp < roughly) continue;
         const found = await this.#findIn(batch, timestamp, logStartOffset, requester);
         if (found !== undefined) return this.#toResult(batch, found);
@@ -253,10 +261,10 @@ export class LogReader {
   }
 
   offsetOfMaxTimestamp(searcher: Searcher): Promise<OffsetAtTimestamp | null> {
-    return this.#search(searcher, (tier) => this.#searchMaxTimestamp(searcher, tier));
+    return this.#search(searcher, (tier, reserve) => this.#searchMaxTimestamp(searcher, tier, reserve));
   }
 
-  async #searchMaxTimestamp(requester: Requester, tier: Tier): Promise<Searched> {
+  async #searchMaxTimestamp(requester: Requester, tier: Tier, reserve?: ReserveBatch): Promise<Searched> {
     let holder: SearchedSegment | undefined;
     let isHolderRemote = false;
     // A record without a timestamp is treated as having timestamp −1, so it is returned only if no record has a
@@ -275,8 +283,8 @@ export class LogReader {
     const { offset } = await holder.largestTimestamp();
     this.#checkReadable();
     const indexed = await holder.withIndexes(({ times }) => times.lookup(max).offset);
-    const position = await holder.startFor(Math.max(offset, indexed));
-    for await (const batch of this.#liveBatches(holder, position, requester.signal)) {
+    const scan = holder.scanFrom(Math.max(offset, indexed), reserve);
+    for await (const batch of this.#liveBatches(scan, requester.signal)) {
       if (batch.maxTimestamp < max) continue;
       const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0, requester);
       if (found !== undefined) return this.#toResult(batch, found);
@@ -285,10 +293,10 @@ export class LogReader {
   }
 
   /** Yields the batches that end at or above the log start offset. They are verified, since lookups trust headers. */
-  async *#liveBatches(segment: SearchedSegment, position: number, signal: AbortSignal): AsyncGenerator<BatchView> {
+  async *#liveBatches(scan: AsyncIterable<LocatedBatch[]>, signal: AbortSignal): AsyncGenerator<BatchView> {
     const { name, logStartOffset } = this.#log;
     let failure: CorruptBatchError | undefined;
-    for await (const located of segment.scanToEnd(position)) {
+    for await (const located of scan) {
       signal.throwIfAborted();
       for (const { batch } of located) {
         const baseOffset = baseOffsetAt(batch.buffer, batch.start);
@@ -309,7 +317,7 @@ export class LogReader {
   ): Promise<FoundRecord | undefined> {
     const { maxDecompressedMessageBytes: maxRecordBytes, maxDecompressedBatchBytes } = this.#log.config;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
-    if (this.#executor === undefined || batch.compression === 'none')
+    if (this.#executor === undefined || isCheapToWalk(batch))
       return timeLookup.run(input, maxDecompressedBatchBytes).found;
     const here = this.#budget.try(() => tryHere(timeLookup, input));
     if (here !== undefined) return here.found;

@@ -9,7 +9,7 @@ import type { Segment } from './segments/segment.ts';
  * The segment methods that a timestamp lookup needs. A remote segment reports only a lower bound for the offset of its
  * max timestamp.
  */
-export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' | 'startFor' | 'scanToEnd'>;
+export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' | 'scanFrom'>;
 
 /** A remote read that has not completed yet. The partition's watchers are notified when it does. */
 export interface PendingRead {

@@ -16,7 +16,7 @@ import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } 
 import { ProduceBacklog } from '../handlers/shared/produce-backlog.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { TimeSearches } from '../log/time-searches.ts';
+import type { TimeSearches } from '../log/time-searches.ts';
 import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { ClientMetrics } from '../metrics/client-metrics.ts';
@@ -147,6 +147,7 @@ export interface BrokerParts extends NodeParts {
   readonly shares: SharePartitions;
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;
+  readonly timeSearches: TimeSearches;
   readonly clientMetrics: ClientMetrics;
   readonly producerIds: ProducerIds;
   readonly topics: TopicCreation;
@@ -163,7 +164,6 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     listenerType: 'broker',
     expandedBatches: new FairPool(EXPANDED_BATCHES_BYTES),
     produceBacklog: new ProduceBacklog(parts.scheduler),
-    timeSearches: new TimeSearches(),
     waitingCounts: new FairPool(WAITING_COUNTS_BYTES),
     image: () => parts.metadata.image(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),

@@ -22,6 +22,7 @@ import type { Interceptor } from '../dispatch/dispatcher.ts';
 import { LocalClients } from '../dispatch/local-clients.ts';
 import type { RequestObserver } from '../dispatch/observation.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
+import { TimeSearches } from '../log/time-searches.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
@@ -124,7 +125,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const topics = openTopicCreation(ports, member, coordinating.coordinators);
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
-  const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
+  const timeSearches = new TimeSearches();
+  const shares = openShares(ports, { ...shared, image, timeSearches, persister: coordinating.persister });
   const { repair, scrub } = openScrub(ports, { ...shared, logs: storage.logs, image }, running);
   const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());
@@ -141,6 +143,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     mirrorWatch: new MirrorWatch({ ...ports, metadata, replicas }),
     topics,
     fetchMemory,
+    timeSearches,
     shares,
     tier,
     repair,

@@ -5,7 +5,6 @@ import { TurnBudget } from '../../common/async/scheduler.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
-import { TimeSearches } from '../log/time-searches.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { brokerProducer } from '../peers/broker-producer.ts';
@@ -17,7 +16,7 @@ import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts
 import { SharePartitions } from '../share/share-partitions.ts';
 import { ERRORS_FRACTION, type SharePorts, ShareStats, STATE_BYTES_PER_RUN } from '../share/share-ports.ts';
 
-interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
+interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister' | 'timeSearches'> {
   readonly image: () => MetadataImage;
   readonly replicas: ReplicaManager;
   readonly brokerClient: BrokerClient;
@@ -26,7 +25,7 @@ interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'pers
 
 export function openShares(ports: BrokerPorts, neighbours: Dependencies): SharePartitions {
   const { config, view, clock, random, buffers, executor, loggers } = ports;
-  const { image, replicas, brokerClient, topics, parked, fetchMemory, persister } = neighbours;
+  const { image, replicas, brokerClient, topics, parked, fetchMemory, persister, timeSearches } = neighbours;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
   const warn: SharePorts['warn'] = (kind, message) =>
@@ -58,7 +57,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       ...reading,
       random,
       persister,
-      timeSearches: new TimeSearches(),
+      timeSearches,
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats: new ShareStats(),

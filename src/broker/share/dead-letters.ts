@@ -49,7 +49,7 @@ const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
  */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
-/** The largest compressed record that is copied, whatever the dead-letter topic accepts. */
+/** The largest record that is copied, whatever the dead-letter topic accepts. */
 const MAX_ORIGINAL_BYTES = 16 * 1024 ** 2;
 const MIN_COMPRESSED_BYTES = 1024;
 /** How long a part may go on reading while others wait for its memory. */
@@ -369,11 +369,6 @@ async function readOriginals(
       ...limits,
       maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
     });
-    // That limit does not apply to an uncompressed record.
-    if (copy.length > BATCH_HEADER_BYTES + Math.max(maxRecordBytes, MAX_BYTES)) {
-      const [first] = inlineRecords(allBatches(copy)[0]!);
-      return first !== undefined && first.offset > offset ? none(first.offset) : unknown(offset + 1);
-    }
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return {

@@ -5,6 +5,7 @@
  * in the next tier (ADR 0032).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { BatchView } from '../../../protocol/records/batch.ts';
 import { DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
 import type { Executor, Job, Requester } from '../platform/workers/executor.ts';
 
@@ -14,6 +15,8 @@ export const LOOP_BYTES = 256 * 1024;
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
 /** The limit for work that several threads may do at once. Anything above it is a large job. */
 export const SHARED_THREAD_BYTES = 2 * 1024 ** 2;
+/** A larger stored batch is a large job from the start, because each thread works on a copy of it. */
+export const LARGE_BATCH_BYTES = 8 * 1024 ** 2;
 /** The default of `samsa.max.decompressed.batch.bytes`. */
 export const DEFAULT_MAX_BATCH_BYTES = 32 * 1024 ** 2;
 
@@ -61,6 +64,11 @@ export function decompression<Input extends WithRecords, Output>(
   };
 }
 
+/** Whether a batch is uncompressed, and so small that walking its records takes a few milliseconds at most. */
+export function isCheapToWalk({ compression, sizeInBytes }: BatchView): boolean {
+  return compression === 'none' && sizeInBytes <= SHARED_THREAD_BYTES;
+}
+
 /** Runs the work on the event loop. Returns `undefined` if a batch is too large to decompress there. */
 export function tryHere<Input extends WithRecords, Output>(
   { run }: Decompression<Input, Output>,
@@ -89,7 +97,8 @@ export async function runElsewhere<Input extends WithRecords, Output>(
 ): Promise<Output> {
   const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
     executor.run(job, { input, maxBytes }, { client, signal, isLarge });
-  const output = (await run(SHARED_THREAD_BYTES, false)) ?? (await run(maxBatchBytes, true));
+  const shared = input.records.length > LARGE_BATCH_BYTES ? null : await run(SHARED_THREAD_BYTES, false);
+  const output = shared ?? (await run(maxBatchBytes, true));
   if (output !== null) return output;
   throw expansionError(`a batch of ${input.records.length} bytes`, maxBatchBytes);
 }

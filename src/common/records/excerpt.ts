@@ -10,7 +10,7 @@ import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
 import type { Executor, Requester } from '../platform/workers/executor.ts';
-import { DEFAULT_MAX_BATCH_BYTES, decompression, runElsewhere, tryHere } from './decompression.ts';
+import { DEFAULT_MAX_BATCH_BYTES, decompression, isCheapToWalk, runElsewhere, tryHere } from './decompression.ts';
 
 /**
  * The maximum combined number of records and headers in an excerpt. Decoding that many objects blocks the event loop
@@ -32,7 +32,7 @@ export interface ExcerptLimits {
   /** The maximum total size of the records. At least one record is returned. */
   readonly maxBytes: number;
   /**
-   * The size limit for a record in a compressed batch. The excerpt stops before a larger record, or fails with
+   * The size limit for a record. The excerpt stops before a larger record, or fails with
    * MESSAGE_TOO_LARGE if that record is at `fromOffset`.
    */
   readonly maxRecordBytes?: number;
@@ -72,7 +72,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   const isPlain = stored.compression === 'none';
   const { maxObjects = MAX_OBJECTS } = input;
   while (cursor.next()) {
-    const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
+    const excess = excessOf(cursor, input.maxRecordBytes);
     const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
     const isAfterGap = cursor.offsetDelta > Math.max(fromDelta, 0);
     if (cursor.offsetDelta < fromDelta) {
@@ -129,8 +129,7 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
 export function excerptsBy(executor: Executor, maxBatchBytes = DEFAULT_MAX_BATCH_BYTES): ExcerptFor {
   return (requester) => async (records, limits) => {
     const input = { records, ...limits };
-    const isPlain = allBatches(records)[0]!.compression === 'none';
-    const { buffer, byteOffset, byteLength } = isPlain
+    const { buffer, byteOffset, byteLength } = isCheapToWalk(allBatches(records)[0]!)
       ? excerpt.run(input)
       : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, maxBatchBytes, requester)));
     return Buffer.from(buffer, byteOffset, byteLength);

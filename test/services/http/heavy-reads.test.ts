@@ -225,3 +225,23 @@ test('every API serializes large messages in a worker thread and small messages 
   ]);
   expect(conversions()).toBe(1);
 });
+
+test('the record size limit applies to uncompressed records, and large batches are walked in a worker thread', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't', partitions: 1, configs: { 'max.message.bytes': '20000000' } });
+  const connection = await http.connect();
+  const run = vi.spyOn(http.broker.executor, 'run');
+  onTestFinished(() => run.mockRestore());
+  for (const all of [[record('before'), record(Buffer.alloc(9e6)), record('after')], [record('x'.repeat(3e6))]]) {
+    const topicData = [{ name: 't', partitionData: [{ index: 0, records: buildBatch(all) }] }];
+    await connection.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+  }
+  expect(run.mock.calls.filter(([{ name }]) => name === 'preparation')).toHaveLength(1);
+  const read = (offset: number) => http.call('GET', `/consume?topic=t&max=1&offset=${offset}`);
+  expect((await read(0)).body.messages).toMatchObject([{ value: 'before' }]);
+  const { status, body } = await read(1);
+  expect([status, body.detail]).toEqual([413, expect.stringContaining('http.consume.max.record.bytes')]);
+  expect(run.mock.calls.find(([{ name }]) => name === 'excerpt')?.[2]).toMatchObject({ isLarge: true });
+  expect((await read(2)).body.messages).toMatchObject([{ value: 'after' }]);
+  expect((await read(3)).body.messages[0].value).toHaveLength(3e6);
+});

@@ -10,7 +10,13 @@ import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../.
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import type { TurnBudget } from '../../../common/async/scheduler.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
-import { decompression, LOOP_BYTES, runElsewhere, tryHere } from '../../../common/records/decompression.ts';
+import {
+  decompression,
+  LARGE_BATCH_BYTES,
+  LOOP_BYTES,
+  runElsewhere,
+  tryHere,
+} from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
 import { noRoomError, type PrepareRules, prepare, schedulingBytes, workOn } from './prepare.ts';
 
@@ -55,7 +61,7 @@ const CHECKED_HERE_RECORDS = 20_000;
  * consist of a single uncompressed batch, which needs no preparation.
  */
 export function mayNeedPreparation(records: Buffer, { compressionType }: LogConfig): boolean {
-  if (compressionType !== 'producer') return true;
+  if (compressionType !== 'producer' || records.length > LARGE_BATCH_BYTES) return true;
   if (records.length < BATCH_HEADER_BYTES) return false;
   return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > CHECKED_HERE_RECORDS;
 }
@@ -185,7 +191,8 @@ function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
       const isCompressed = batch.compression !== 'none';
       if (work === 'nothing') continue;
       if (work === 'check' && !isCompressed) {
-        if (batch.count > CHECKED_HERE_RECORDS) return 'elsewhere';
+        // A single record can have millions of headers.
+        if (batch.count > CHECKED_HERE_RECORDS || batch.sizeInBytes > LARGE_BATCH_BYTES) return 'elsewhere';
         continue;
       }
       const isTwice = isCompressed && work === 'convert';

@@ -1,5 +1,6 @@
 /** Reads the batches of a segment's `.log` sequentially, starting at a given position. */
 import { batches } from '../../../../protocol/records/batch.ts';
+import type { ReserveBatch } from '../fetch-data.ts';
 import { batchSizeAt, type LocatedBatch } from './batch-walk.ts';
 import type { TimestampOffset } from './time-index.ts';
 
@@ -13,7 +14,12 @@ type ReadAt = (position: number, buffer: Buffer) => Promise<Buffer>;
  * an incomplete batch ends the scan. A yielded batch is valid only until the next iteration, because the read buffer is
  * reused. Reusing it makes recovery three times as fast.
  */
-export async function* scanBatches(readAt: ReadAt, position: number, end: number): AsyncGenerator<LocatedBatch[]> {
+export async function* scanBatches(
+  readAt: ReadAt,
+  position: number,
+  end: number,
+  reserveBatch?: ReserveBatch,
+): AsyncGenerator<LocatedBatch[]> {
   let at = position;
   let chunkBytes = CHUNK_BYTES;
   let memory = Buffer.alloc(0);
@@ -37,7 +43,8 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
     if (next === 0) {
       // A corrupt length must not cause the rest of the file to be read into memory.
       if (buffer.length < chunkBytes || batchSizeAt(buffer, 0) > end - at) return;
-      chunkBytes *= 4;
+      chunkBytes = batchSizeAt(buffer, 0);
+      reserveBatch?.(chunkBytes);
     } else {
       at += next;
       chunkBytes = CHUNK_BYTES;

@@ -2,11 +2,13 @@
  * A log segment, which consists of a `.log` file of record batches and its indexes (see `segment-index.ts`). The file
  * is opened on demand.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView } from '../../../../protocol/records/batch.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { File } from '../../../common/platform/files/file-system.ts';
 import type { SegmentSuffix, TransientSuffix } from '../directories/file-names.ts';
+import type { ReserveBatch } from '../fetch-data.ts';
 import { type LogConfig, rollAfterMs } from '../log-config.ts';
 import { largestTimestampIn, scanBatches } from './batch-scan.ts';
 import { cutBatches, hasHeaderAt, type LocatedBatch, lastOffsetAt, MIN_BATCH_BYTES } from './batch-walk.ts';
@@ -237,7 +239,7 @@ export class Segment {
     maxBytes: number,
     minOneMessage: boolean,
     buffers: BufferPool,
-    reserveBatch?: (bytes: number) => void,
+    reserveBatch?: ReserveBatch,
   ): Promise<SegmentRead | undefined> {
     let position = await this.startFor(from);
     let wantBytes = maxBytes + READ_SLACK_BYTES;
@@ -309,20 +311,25 @@ export class Segment {
     return this.use((file) => file.read(buffer, 0, buffer.length, position));
   }
 
-  scan(position = 0): AsyncGenerator<LocatedBatch[]> {
-    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
+  scan(position = 0, reserveBatch?: ReserveBatch): AsyncGenerator<LocatedBatch[]> {
+    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes, reserveBatch);
   }
 
   /** Like `scan`, but throws CORRUPT_MESSAGE if a batch extends past the end, which would hide all later batches. */
-  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
+  async *scanToEnd(position: number, reserveBatch?: ReserveBatch): AsyncGenerator<LocatedBatch[]> {
     const size = this.#sizeInBytes;
     let end = position;
-    for await (const located of this.scan(position)) {
+    for await (const located of this.scan(position, reserveBatch)) {
       const last = located.at(-1)!;
       end = last.position + last.batch.sizeInBytes;
       yield located;
     }
     if (end < Math.min(size, this.#sizeInBytes)) throw this.#beyondEnd(size);
+  }
+
+  /** Like `scanToEnd`, but starts at or before the batch that contains `offset`. */
+  async *scanFrom(offset: number, reserveBatch?: ReserveBatch): AsyncGenerator<LocatedBatch[]> {
+    yield* this.scanToEnd(await this.startFor(offset), reserveBatch);
   }
 
   /**

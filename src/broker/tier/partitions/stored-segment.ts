@@ -10,7 +10,7 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { fitted } from '../../../common/collections/kept-copy.ts';
 import { isValidProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
 import { type EpochEntry, parseEpochs } from '../../log/directories/checkpoint-file.ts';
-import type { ReadLimits } from '../../log/fetch-data.ts';
+import type { ReserveBatch } from '../../log/fetch-data.ts';
 import type { SearchedSegment } from '../../log/remote-part.ts';
 import { cutBatches, type LocatedBatch, lastOffsetAt } from '../../log/segments/batch-walk.ts';
 import type { SegmentIndexes } from '../../log/segments/index-cache.ts';
@@ -35,8 +35,6 @@ const SCAN_BYTES = 1024 ** 2;
  * beginning of the segment.
  */
 const MAX_ENTRIES_TRIED = 2;
-
-type ReserveBatch = ReadLimits['reserveBatch'];
 
 /** One or more complete, valid batches. */
 interface Chunk {
@@ -90,13 +88,8 @@ export class StoredSegment implements SearchedSegment {
     return use({ offsets, times });
   }
 
-  async startFor(offset: number): Promise<number> {
-    for await (const { position } of this.#chunksBefore(offset, READ_SLACK_BYTES)) return position;
-    return 0;
-  }
-
-  async *scanToEnd(position: number): AsyncGenerator<LocatedBatch[]> {
-    for await (const located of this.#batches(position)) {
+  async *scanFrom(offset: number, reserveBatch?: ReserveBatch): AsyncGenerator<LocatedBatch[]> {
+    for await (const located of batchesOf(this.#chunksBefore(offset, SCAN_BYTES, reserveBatch))) {
       const own = located.filter(({ batch }) => batch.lastOffset < this.#end);
       if (own.length > 0) yield own;
       if (own.length < located.length) return;
@@ -146,7 +139,8 @@ export class StoredSegment implements SearchedSegment {
       return index.isSane(sizeBytes) ? index : undefined;
     }).catch(ignoreCorruption);
     if (stored !== undefined) return stored;
-    const rebuild = async () => (await rebuildIndexes(startOffset, this.#batches(0))).offsets.bytes;
+    const rebuild = async () =>
+      (await rebuildIndexes(startOffset, batchesOf(this.#chunks(0, SCAN_BYTES)))).offsets.bytes;
     return new OffsetIndex(startOffset, await this.#storage.rebuildOffsetIndex(this.#segment, rebuild));
   }
 
@@ -212,12 +206,6 @@ export class StoredSegment implements SearchedSegment {
     }
   }
 
-  async *#batches(from: number): AsyncGenerator<LocatedBatch[]> {
-    for await (const { bytes, position } of this.#chunks(from, SCAN_BYTES)) {
-      yield allBatches(bytes).map((batch) => ({ batch, position: position + batch.start }));
-    }
-  }
-
   #orFail(reading: Promise<Buffer>): Promise<Buffer> {
     return reading.catch((cause) => {
       throw this.#failure(cause);
@@ -232,6 +220,12 @@ export class StoredSegment implements SearchedSegment {
     const why = cause instanceof Error ? cause.message : String(cause);
     const message = `old records of ${partitionName(this.#segment)} cannot be read from remote storage: ${why}`;
     return new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
+  }
+}
+
+async function* batchesOf(chunks: AsyncIterable<Chunk>): AsyncGenerator<LocatedBatch[]> {
+  for await (const { bytes, position } of chunks) {
+    yield allBatches(bytes).map((batch) => ({ batch, position: position + batch.start }));
   }
 }
 

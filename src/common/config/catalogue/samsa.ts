@@ -51,7 +51,7 @@ export const samsaKeys = {
     default: '4194304',
     importance: 'LOW',
     valid: '[1024,...]',
-    description: 'The maximum size of a decompressed record that is read over HTTP.',
+    description: 'The maximum uncompressed size of a record that is read over HTTP.',
   },
   'http.consume.max.records': {
     type: 'INT',
