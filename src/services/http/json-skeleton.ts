@@ -47,12 +47,25 @@ export function* parseKeepingText(json: string, isKept: IsKept, limits?: JsonLim
   return root;
 }
 
+/** Throws `SyntaxError` for exactly the inputs that `JSON.parse` rejects, but builds no value. */
+export function checkJson(json: string): Steps<unknown> {
+  return skeletonOf(json, () => false, undefined, 0);
+}
+
 function childOf(node: unknown, key: string | number): unknown {
   return typeof node === 'object' && node !== null && Object.hasOwn(node, key) ? Reflect.get(node, key) : undefined;
 }
 
-/** Validates the structure, and the tokens of kept values. The other tokens are left to `JSON.parse`. */
-function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits | undefined): Steps<Skeleton | undefined> {
+/**
+ * Validates the structure, and the tokens of kept values. The other tokens are left to `JSON.parse`.
+ * @param rootDepth 0 to keep the whole document
+ */
+function* skeletonOf(
+  json: string,
+  isKept: IsKept,
+  limits: JsonLimits | undefined,
+  rootDepth = -1,
+): Steps<Skeleton | undefined> {
   const scanner = new JsonScanner(json);
   /** The closing token of each open object or array. A typed array is compact, but slow to allocate. */
   const closers: Record<number, number> = json.length < CHARS_PER_STEP ? [] : new Uint8Array(json.length);
@@ -62,7 +75,7 @@ function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits | undefine
   const kept: Skeleton['kept'][number][] = [];
   let [skeleton, depth, values, copied, stepEnd] = ['', 0, 0, 0, CHARS_PER_STEP];
   /** The depth of the current kept value, or -1. */
-  let keptDepth = -1;
+  let keptDepth = rootDepth;
 
   const check = (isValid: boolean): void => {
     if (!isValid) throw new SyntaxError(`invalid JSON at position ${scanner.start}`);

@@ -7,7 +7,9 @@ import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { RecordHeader } from '../../../protocol/records/record.ts';
 import { type HeadersOf, headerEntries, headersByKey } from '../../client/messages.ts';
-import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { checkPropertyNames } from '../../common/collections/untrusted-json.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
+import { checkJson } from './json-skeleton.ts';
 import { isDeeperThan, type JsonPath, JsonText } from './json-text.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
@@ -100,7 +102,8 @@ export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue 
  */
 export function shownJson(text: string): JsonText | string | undefined {
   try {
-    parseUntrustedJson(text);
+    checkPropertyNames(text);
+    runToEnd(checkJson(text));
   } catch {
     return undefined;
   }

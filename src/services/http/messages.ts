@@ -50,8 +50,18 @@ export async function toMessages(records: readonly JsonRecord[], scheduler: Sche
  * @param before additional properties to put at the start of the JSON object
  */
 export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
+  return stringifyAs(format, shownMessage(message, format, before));
+}
+
+/** Only the JSON format can contain `JsonText`; the others use the faster `JSON.stringify`. */
+export function stringifyAs(format: string, json: object): string {
+  return format === 'json' ? stringify(json) : JSON.stringify(json);
+}
+
+/** The value that `toJsonMessage` serializes. */
+export function shownMessage(message: DecodedMessage, format: ValueFormat, before?: object): object {
   const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
-  const json = {
+  return {
     ...before,
     topic,
     partition,
@@ -63,8 +73,6 @@ export function toJsonMessage(message: DecodedMessage, format: ValueFormat, befo
     keySchema,
     valueSchema,
   };
-  // Only the JSON format can contain `JsonText`; otherwise use the faster `JSON.stringify`.
-  return format === 'json' ? stringify(json) : JSON.stringify(json);
 }
 
 /** The size of a message's key, value and headers, including the object overhead of each header. */

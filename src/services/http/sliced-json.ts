@@ -1,4 +1,5 @@
 import type { Scheduler } from '../../common/async/scheduler.ts';
+import { freeMemory } from '../../common/platform/free-memory.ts';
 
 /** Maps the items one at a time, yielding to the event loop between time slices. */
 export async function mapInSlices<T, R>(
@@ -18,15 +19,15 @@ export async function mapInSlices<T, R>(
 
 /**
  * Serializes a list to JSON, wrapped in `before` and `after`. Works in time slices, because megabytes of text are slow
- * to serialize: each control character expands to six characters.
+ * to serialize: each control character expands to six characters. It frees the buffers that `toText` returns.
  */
 export async function listAsJson<T>(
   items: readonly T[],
-  toText: (item: T) => string | Promise<string>,
+  toText: (item: T) => string | Buffer | Promise<Buffer>,
   scheduler: Scheduler,
   { before = '', after = '' } = {},
 ): Promise<Buffer> {
-  const texts = await mapInSlices(items, toText, scheduler);
+  const texts = await mapInSlices<T, string | Buffer>(items, toText, scheduler);
   const parts = [`${before}[`, ...texts.flatMap((text, at) => (at === 0 ? [text] : [',', text])), `]${after}`];
   const sizes = await mapInSlices(parts, (part) => Buffer.byteLength(part), scheduler);
   const list = Buffer.allocUnsafe(sizes.reduce((sum, size) => sum + size, 0));
@@ -34,7 +35,11 @@ export async function listAsJson<T>(
   await mapInSlices(
     parts,
     (part) => {
-      end += list.write(part, end);
+      if (typeof part === 'string') end += list.write(part, end);
+      else {
+        end += part.copy(list, end);
+        if (part.length === part.buffer.byteLength) freeMemory(part);
+      }
     },
     scheduler,
   );

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { stringify } from '../../../src/services/http/json-text.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { JsonText, jsonBytes, stringify } from '../../../src/services/http/json-text.ts';
 import { fromBytes } from '../../../src/services/http/json-values.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
@@ -69,6 +69,23 @@ describe('a value in JSON format', () => {
   test('is returned as JSON if it is nested at most 1,000 levels deep, and as text otherwise', () => {
     expect(stringify(fromBytes(Buffer.from(nested(1000)), 'json'))).toBe(`{"json":${nested(1000)}}`);
     expect(fromBytes(Buffer.from(nested(1001)), 'json')).toBe(nested(1001));
+  });
+
+  test('is validated without being built', () => {
+    const parse = vi.spyOn(JSON, 'parse');
+    const valid = ['1', ' "a" ', 'null', '[{},{"a":[-1e3]}]'];
+    const invalid = ['', '1,2', '1],[2', '"\\x"', '"a', '{"\u0001":1}', '[1,]', '{"a"}', '01', '[}', '{} x'];
+    const shown = [...valid, ...invalid].map((text) => fromBytes(Buffer.from(text), 'json'));
+    const calls = parse.mock.calls.length;
+    parse.mockRestore();
+    expect(shown).toEqual([...valid.map((text) => ({ json: new JsonText(text) })), ...invalid]);
+    expect(calls).toBe(0);
+  });
+
+  test('has the same bytes when it is written in pieces', () => {
+    const text = 'a😀\u0001"€'.repeat(20_000);
+    const value = { a: [text, `a${'😀'.repeat(9000)}`, null, {}, []], b: undefined, 'c"': new JsonText('[1e999]') };
+    expect(jsonBytes(value).equals(Buffer.from(stringify(value)))).toBe(true);
   });
 
   test.each([

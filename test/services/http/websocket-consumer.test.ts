@@ -35,7 +35,8 @@ class OpenSocket extends EventEmitter {
     this.#isRead = isRead;
   }
 
-  send(frame: string, done: () => void): void {
+  send(data: string | Buffer, _options: object, done: () => void): void {
+    const frame = String(data);
     this.sent.push(frame);
     this.onSent(frame);
     if (this.#isRead) setImmediate(done);

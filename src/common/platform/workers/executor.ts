@@ -81,7 +81,7 @@ export interface Executor {
 
 /** An executor that runs all jobs in the turns of one client. */
 export interface ClientExecutor {
-  runForClient<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output>;
+  runForClient<Input, Output>(job: Job<Input, Output>, input: Input, isLarge?: boolean): Promise<Output>;
 }
 
 export type ExecutorErrorCode = 'EXECUTOR_CLOSED' | 'WORKER_DIED';

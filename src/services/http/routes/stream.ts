@@ -176,16 +176,21 @@ class Events {
    */
   *next(
     messages: readonly ConsumedMessage[],
-    texts: readonly (string | null)[],
+    texts: readonly (Buffer | null)[],
     offsets: ReadonlyMap<number, number>,
-  ): Generator<string> {
+  ): Generator<string | Buffer> {
     let text = '';
     let isEmpty = true;
     for (const [at, message] of messages.entries()) {
       this.#position.set(message.partition, message.offset + 1);
       const data = texts[at];
-      if (data === null) continue;
-      text += `id: ${formatOffsets(this.#position)}\ndata: ${data}\n\n`;
+      if (!data) continue;
+      text += `id: ${formatOffsets(this.#position)}\ndata: `;
+      if (data.length < PIECE_CHARS) text += `${data}\n\n`;
+      else {
+        yield* [text, data];
+        text = '\n\n';
+      }
       isEmpty = false;
       if (text.length < PIECE_CHARS) continue;
       yield text;
@@ -200,7 +205,7 @@ class Events {
 }
 
 /** Writes to the response and waits for it to drain if its buffer is full. Rejects if the client has disconnected. */
-async function write(response: ServerResponse, text: string, gone: AbortSignal): Promise<void> {
+async function write(response: ServerResponse, text: string | Buffer, gone: AbortSignal): Promise<void> {
   gone.throwIfAborted();
   if (!response.write(text)) await once(response, 'drain', { signal: gone });
 }

@@ -1,7 +1,7 @@
 /** A searchable view of a message. Its texts and fields are computed lazily. */
 
 import type { ConsumedMessage } from '../../../client/messages.ts';
-import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 
 /**
  * A message's key, value and headers as strings, which are cheap to copy to a worker thread. Header names and values
@@ -75,12 +75,12 @@ function letterOf(_escape: string, code: string): string {
   return String.fromCharCode(Number.parseInt(code, 16));
 }
 
-/** Parses the text if it is a JSON object or array. Otherwise returns undefined. */
+/** Parses the text if it is a JSON object or array with at most `MAX_RECORD_VALUES` values. Otherwise returns undefined. */
 function jsonOf(text: string | null): unknown {
   if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
-    return parseUntrustedJson(text);
+    return parseRecordJson(text);
   } catch {
     return undefined;
   }

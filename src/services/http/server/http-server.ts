@@ -153,7 +153,8 @@ export class HttpServer {
         const client = poolClientOf(request);
         const { socket } = request;
         return {
-          runForClient: (job, input) => broker.executor.run(job, input, { client, signal: closeSignalOf(socket) }),
+          runForClient: (job, input, isLarge = false) =>
+            broker.executor.run(job, input, { client, isLarge, signal: closeSignalOf(socket) }),
         };
       },
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),

@@ -121,7 +121,7 @@ export class WebSocketConsumer {
     this.#wake();
   }
 
-  send(frame: string): Promise<void> {
+  send(frame: string | Buffer): Promise<void> {
     return send(this.#options.socket, frame);
   }
 
@@ -189,7 +189,7 @@ export class WebSocketConsumer {
   }
 
   /** Encodes the deliveries as frames. Rejects if a message cannot be encoded. */
-  #framesOf(deliveries: readonly Delivery[]): Promise<string[]> {
+  #framesOf(deliveries: readonly Delivery[]): Promise<Buffer[]> {
     const { format, context, executor } = this.#options;
     return mapInSlices(deliveries, (each) => messageFrame(each, format, executor), context.scheduler);
   }
@@ -197,7 +197,7 @@ export class WebSocketConsumer {
   /** Resolves once all frames have been written to the socket. */
   #deliver(
     deliveries: readonly Delivery[],
-    frames: readonly string[],
+    frames: readonly Buffer[],
     reserved: readonly number[] = [],
   ): Promise<void> {
     const { acknowledges } = this.#options;

@@ -101,7 +101,7 @@ export function messageFrame(
   { message, redelivery }: Delivery,
   format: ValueFormat,
   executor: ClientExecutor,
-): string | Promise<string> {
+): Buffer | Promise<Buffer> {
   const before = { type: 'message', id: `${message.partition}:${message.offset}`, redelivery: redelivery || undefined };
   return converted(messageText, { before, message, format }, executor);
 }
@@ -136,8 +136,8 @@ export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean
 }
 
 /** Resolves once the frame has been sent or the client has disconnected. */
-export function send(socket: WebSocket, frame: string): Promise<void> {
-  return new Promise((resolve) => socket.send(frame, () => resolve()));
+export function send(socket: WebSocket, frame: string | Buffer): Promise<void> {
+  return new Promise((resolve) => socket.send(frame, { binary: false }, () => resolve()));
 }
 
 /**

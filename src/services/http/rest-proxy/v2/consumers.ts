@@ -158,9 +158,9 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         instance.read(limits, async (message) => {
           if (slices.isOver) await slices.pause();
           if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
-          const { text, notJson } = await converted(recordText, { message, format }, executor);
-          if (text !== undefined) return text;
-          const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;
+          const json = await converted(recordText, { message, format }, executor);
+          if (typeof json !== 'string') return json;
+          const what = `the ${json} of ${partitionName(message)} at offset ${message.offset}`;
           throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
         }),
       );

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
-import { type IsKept, stringify } from '../../json-text.ts';
+import type { IsKept } from '../../json-text.ts';
 import { type JsonValue, shownJson } from '../../json-values.ts';
 import { conversion } from '../../message-texts.ts';
 import { RestError } from '../rest-error.ts';
@@ -46,17 +46,14 @@ export function toJsonValue(value: unknown, format: Format, what: string): JsonV
   throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the json format to send JSON`);
 }
 
-/**
- * Serializes a consumed record to JSON and returns it in `text`. If the key or value is not valid JSON, `notJson` names
- * the invalid part.
- */
-export const recordText = conversion(
+/** Serializes a consumed record to JSON. If the key or value is not valid JSON, returns the name of that part. */
+export const recordText = conversion<{ readonly message: ConsumedMessage; readonly format: Format }, 'key' | 'value'>(
   'rest-proxy-record',
-  ({ message, format }: { readonly message: ConsumedMessage; readonly format: Format }) => {
+  ({ message, format }) => {
     const { topic, partition, offset } = message;
     const [key, value] = [decode(message.key, format), decode(message.value, format)];
-    if (key === undefined || value === undefined) return { notJson: key === undefined ? 'key' : 'value' };
-    return { text: stringify({ topic, key, value, partition, offset }) };
+    if (key === undefined || value === undefined) return key === undefined ? 'key' : 'value';
+    return { topic, key, value, partition, offset };
   },
 );
 
