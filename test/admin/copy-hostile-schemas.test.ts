@@ -241,6 +241,20 @@ test('a restore takes a schema that is too large for a mirror, or else reserves 
   expect(await readSchemas(small.cluster)).toEqual([OWN, highest({ '.': 7 })]);
 });
 
+test('a restore leaves out a schema that the registry could not read, and a dry run says so', async () => {
+  const directory = temporaryDirectory();
+  const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  await createSchemasTopic(old.cluster, '_schemas', { 'max.message.bytes': '6000000' });
+  const large = record(JSON.parse(schema('big', 7).key), { id: 7, schema: 'a'.repeat(4 * 1024 ** 2) });
+  await old.broker.produce('_schemas', [OWN, large]);
+  await old.json('backup', '--to', directory);
+  for (const flags of [['--dry-run'], []]) {
+    const { stdout, stderr } = await fresh.run('restore', '--from', directory, ...flags);
+    expect(stdout + stderr).toContain('big');
+  }
+  expect(await readSchemas(fresh.cluster)).toEqual([highest({ '.': 7 }), OWN]);
+});
+
 test('a registry that is too large for a mirror can be moved without its topics, as the refusal advises', async () => {
   const directory = temporaryDirectory();
   const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];

@@ -13,7 +13,7 @@ import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Acl } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { checkSourceBatch } from '../../../protocol/mirror.ts';
+import { checkSourceBatch, MAX_COPIED_BATCH_BYTES } from '../../../protocol/mirror.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
@@ -203,6 +203,13 @@ export function refusalOf(segment: Buffer): string | undefined {
     if (failure instanceof KafkaError) return failure.message;
     throw failure;
   }
+}
+
+export const LARGE_BATCH = `has a batch above ${MAX_COPIED_BATCH_BYTES / 1024 ** 2} MiB, at which a restore stops unless the destination's message.max.bytes allows it`;
+
+export function hasLargeBatch(segment: Buffer): boolean {
+  for (const batch of batches(segment)) if (batch.sizeInBytes > MAX_COPIED_BATCH_BYTES) return true;
+  return false;
 }
 
 export function totalBytes(objects: Iterable<{ readonly sizeBytes: number }>): number {

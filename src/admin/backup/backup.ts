@@ -43,6 +43,7 @@ import {
   type ClusterState,
   DamagedObject,
   damage,
+  LARGE_BATCH,
   missedOffsets,
   segmentKey,
   segmentsOf,
@@ -635,6 +636,7 @@ async function copyLogs(
               job.hasGaps = true;
             },
             onRefusal: (reason) => refusals.set(partitionName(job), reason),
+            onLargeBatch: () => warn(`${partitionName(job)} ${LARGE_BATCH}`),
             rewrite,
           });
         } catch (failure) {

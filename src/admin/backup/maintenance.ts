@@ -10,6 +10,8 @@ import {
   type Contents,
   DamagedObject,
   damage,
+  hasLargeBatch,
+  LARGE_BATCH,
   missedOffsets,
   refusalOf,
   segmentsOf,
@@ -156,8 +158,10 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     { ...options, label: 'verifying', total },
     async ([key, segment], advance, signal) => {
       try {
-        const refusal = refusalOf(await archive.readSegment(key, segment, signal));
+        const bytes = await archive.readSegment(key, segment, signal);
+        const refusal = refusalOf(bytes);
         if (refusal !== undefined) warnings.push(`${key} cannot be restored: ${refusal}`);
+        else if (hasLargeBatch(bytes)) warnings.push(`${key} ${LARGE_BATCH}`);
       } catch (failure) {
         affected.set(key, []);
         damaged.push(report(damage(failure), affected.get(key)));

@@ -59,7 +59,7 @@ import {
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
-import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf } from '../copy/schemas.ts';
+import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf, readableRecordBytes } from '../copy/schemas.ts';
 import { hiddenTopics, readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
@@ -661,6 +661,14 @@ async function planRestore(
   }));
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
   const delayed = await findDelayedMessages(schedulerLog, earlierLog, newNames, cut, options, account, total);
+  const largestDelayed = (delayed.count === 0 ? [] : [...earlierLog, ...schedulerLog])
+    .flatMap((each) => scanOf(each).largeBatches)
+    .reduce((max, { bytes }) => Math.max(max, bytes), 0);
+  if (largestDelayed > 0 && largestDelayed > Math.min(...(await brokerLimits(cluster, 'message.max.bytes')))) {
+    warn(
+      `the delayed messages have a batch of ${largestDelayed} bytes, at which the restore may stop. ${batchLimitAdvice(largestDelayed)}`,
+    );
+  }
   chargeCount(total, 'delayed messages', delayed.count, `${DIVIDE}, or leave them out with --no-history`);
   const present = new Set([...names.keys(), ...current.topics.map(({ name }) => name)]);
   const archived = new Set(source.topics.map(({ name }) => name));
@@ -789,7 +797,7 @@ async function restoreSchemas(
   const { schemasTopic, dryRun } = options;
   // A retry must not take the subjects that the first attempt has written for this cluster's own.
   const copied = new Set<string>();
-  const scope = schemaScope(targets, options, copied);
+  const scope = { ...schemaScope(targets, options, copied), maxRecordBytes: await readableRecordBytes(cluster) };
   const select = (local: readonly SchemaRecord[]) => {
     const { records, copies, conflict, notCopied, omission, withheld } = runToEnd(
       selectSchemas(archived, local, scope),

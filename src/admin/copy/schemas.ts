@@ -19,7 +19,7 @@ import { IntegerSet, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.t
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
-import { mapInSlices, runInSlices } from './limits.ts';
+import { brokerLimits, mapInSlices, runInSlices } from './limits.ts';
 
 /**
  * The character limit for one batch. It keeps the batch below the default `max.message.bytes`, even if every character
@@ -27,6 +27,9 @@ import { mapInSlices, runInSlices } from './limits.ts';
  */
 const BATCH_CHARS = 256 * 1024;
 const MIB = 1024 ** 2;
+/** The default of `http.consume.max.record.bytes`. */
+const DEFAULT_READ_BYTES = 4 * MIB;
+const RECORD_OVERHEAD_BYTES = 64;
 /**
  * A mirror holds the records of both registries in a broker's memory, next to the registry's own state. These limits
  * apply to each.
@@ -230,6 +233,12 @@ export async function appendSchemas(cluster: Cluster, topic: string, offset: num
 
 export function isTooLarge(failure: unknown): failure is KafkaError {
   return failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE';
+}
+
+/** The largest key and value that this cluster's registry reads. One larger record would fail all its requests. */
+export async function readableRecordBytes(cluster: Cluster): Promise<number> {
+  const limit = Math.min(...(await brokerLimits(cluster, 'http.consume.max.record.bytes')));
+  return (Number.isFinite(limit) ? limit : DEFAULT_READ_BYTES) - RECORD_OVERHEAD_BYTES;
 }
 
 /** The configs that a new topic needs if a record is close to the default batch limit, or above it. */

@@ -59,7 +59,7 @@ it('a mirror stops at a batch above 8 MiB until message.max.bytes allows it', as
 
 it('a restore stops at a batch above 8 MiB until message.max.bytes allows it, and a dry run says so', async () => {
   const { world, old, fresh, advice, copied, raise } = await start();
-  await world.backUp(old);
+  expect((await world.backUp(old)).warnings).toEqual([expect.stringContaining('a batch above 8 MiB')]);
   expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual([expect.stringContaining(advice)]);
   await expect(world.restore(fresh)).rejects.toThrow(advice);
   expect(copied()).toBe(1);
