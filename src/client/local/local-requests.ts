@@ -59,11 +59,7 @@ export class LocalRequests {
     const [request, response] = schemasOf(api);
     // A cancellable request gets its own connection, so that it can be cancelled by closing that connection.
     const connection = signal === undefined ? this.#connection : new LocalConnection(this.#options.identity);
-    if (opensSession && signal !== undefined) {
-      const close = (): void => connection.close('the client was closed');
-      signal.addEventListener('abort', close, { once: true });
-      connection.onClose(this.#connection.onClose(close));
-    }
+    if (opensSession && signal !== undefined) this.#keepOpen(connection, signal);
     const result = this.#send(connection, request, response, version, body, signal);
     this.#underWay.set(result, connection);
     const forget = (): void => {
@@ -84,6 +80,13 @@ export class LocalRequests {
     this.#connection.close('the client was closed');
     for (const connection of this.#underWay.values()) connection.close('the client was closed');
     await Promise.allSettled(this.#underWay.keys());
+  }
+
+  /** A callback that was created in `send` would keep the response in memory for as long as the session lasts. */
+  #keepOpen(connection: LocalConnection, signal: AbortSignal): void {
+    const close = (): void => connection.close('the client was closed');
+    signal.addEventListener('abort', close, { once: true });
+    connection.onClose(this.#connection.onClose(close));
   }
 
   async #send<Req extends Message, Res extends Message>(

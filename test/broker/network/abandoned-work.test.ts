@@ -1,8 +1,6 @@
 /** Tests that work whose caller has gone does not keep memory that is no longer charged to anyone. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { FrameSplitter } from '../../../protocol/wire/frame-splitter.ts';
 import { ProduceBacklog } from '../../../src/broker/handlers/shared/produce-backlog.ts';
@@ -10,17 +8,8 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MessagePools } from '../../../src/services/http/message-memory.ts';
 import { Admission } from '../../../src/services/http/server/admission.ts';
+import { isCollected } from '../../support/garbage.ts';
 import { framed, startServer } from './support.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage: () => void = runInNewContext('gc');
-
-async function isCollected(reference: WeakRef<object>): Promise<boolean> {
-  // A WeakRef keeps its target alive until the end of the current turn.
-  await new Promise(setImmediate);
-  collectGarbage();
-  return reference.deref() === undefined;
-}
 
 /** Connects, and sends a request that runs until the test ends. Later requests get a response of 1 MB. */
 async function behindRunningRequest() {
