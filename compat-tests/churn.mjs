@@ -15,18 +15,21 @@ import { step, until } from './support/scenarios.mjs';
 import { runSteadyLoad } from './support/steady-load.mjs';
 import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from './support/streams-member.mjs';
 
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '90' } } });
+const { values } = parseArgs({ options: { minutes: { type: 'string', default: '120' } } });
 const DURATION_MS = Number(values.minutes) * 60_000;
 /**
  * The number of rounds that run concurrently. Rounds overlap because each one waits 10 s for the HTTP consumer to leave
  * its group.
  */
 const LANES = 12;
-const WINDOWS = 9;
-/** The windows that are compared, as slices: minutes 20 to 50 and 60 to 90 of a full run. */
+const WINDOWS = 12;
+/**
+ * The windows that are compared, as slices: minutes 50 to 80 and 90 to 120 of a full run. Until about minute 45, V8 keeps
+ * compiling rarely used code and reserving more heap, which adds about 25 MB of RSS after minute 20.
+ */
 const [EARLY, LATE] = [
-  [2, 5],
-  [6, 9],
+  [5, 8],
+  [9, 12],
 ];
 /**
  * The highest acceptable value of each figure in the late windows, given its value in the early ones. Compiled code

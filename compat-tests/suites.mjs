@@ -380,7 +380,7 @@ export const suites = {
     programs: ['delayed/producers.mjs', 'delayed/mixed.mjs', 'delayed/apache-kafka.mjs'],
   },
   churn: {
-    does: '90 minutes of steady traffic and short-lived topics, groups, queues and clients; memory, file descriptors and p99 level off; `-- --minutes N`',
+    does: '120 minutes of steady traffic and short-lived topics, groups, queues and clients; memory, file descriptors and p99 level off; `-- --minutes N`',
     tier: 'nightly',
     programs: ['churn.mjs'],
   },
