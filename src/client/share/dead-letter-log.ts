@@ -9,7 +9,7 @@ import {
   LATEST_TIMESTAMP,
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
-import { DLQ_HEADER_PREFIX, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
+import { DLQ_HEADER_PREFIX, MAX_ERROR_LENGTH, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
@@ -303,7 +303,8 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
       const maxMessages = Math.min(CHUNK_MESSAGES, left.at(-1)![1] - offset);
       const { messages, nextOffset, bytes } = await readAt(cluster, { topic, partition, offset }, { maxMessages });
       const covered = without(left, [[nextOffset, Number.POSITIVE_INFINITY]]);
-      const letters = messages.filter((each) => contains(covered, each.offset) && dlqHeader(each, 'group') === queue);
+      const isOwn = (each: ConsumedMessage) => dlqHeader(each, 'group', Buffer.byteLength(queue) + 1) === queue;
+      const letters = messages.filter((each) => contains(covered, each.offset) && isOwn(each));
       yield { partition, covered, letters, bytes };
       left = without(left, covered);
     }
@@ -311,12 +312,17 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
 }
 
 /** Reads one of the headers that Kafka defines for dead letters. */
-export function dlqHeader(letter: ConsumedMessage, name: string): string | undefined {
-  return headerOf(letter, DLQ_HEADER_PREFIX + name);
+export function dlqHeader(letter: ConsumedMessage, name: string, maxBytes?: number): string | undefined {
+  return headerOf(letter, DLQ_HEADER_PREFIX + name, maxBytes);
 }
 
-export function headerOf({ headers }: ConsumedMessage, name: string): string | undefined {
-  return headers.findLast(({ key }) => key === name)?.value?.toString();
+/** A writer can forge a header of any size, so the text is cut. By default, it has room for any genuine error message. */
+export function headerOf(
+  { headers }: ConsumedMessage,
+  name: string,
+  maxBytes = 3 * MAX_ERROR_LENGTH,
+): string | undefined {
+  return headers.findLast(({ key }) => key === name)?.value?.toString('utf8', 0, maxBytes);
 }
 
 /**

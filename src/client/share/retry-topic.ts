@@ -18,6 +18,8 @@ export { retryTopicOf };
  */
 const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
+/** The longest topic name. A longer value must stay a header, because memory limits do not count a message's topic. */
+const MAX_HEADER_BYTES = 249;
 
 /**
  * Creates the retry topic if it does not exist. Resolves once the topic appears in the brokers' metadata.
@@ -93,6 +95,7 @@ export function fromRetry(message: ConsumedMessage): { message: ConsumedMessage;
   if (!message.topic.startsWith(RETRY_TOPIC_PREFIX)) return unchanged;
   const added = message.headers.slice(-HEADER_KEYS.length);
   if (!HEADER_KEYS.every((key, at) => added[at]?.key === key)) return unchanged;
+  if (added.some(({ value }) => value !== null && value.length > MAX_HEADER_BYTES)) return unchanged;
   const [topic = '', ...texts] = added.map(({ value }) => String(value));
   const numbers = texts.map(Number);
   if (!numbers.every(Number.isInteger)) return unchanged;

@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { retryTopicOf, toRetry } from '../../../src/client/share/retry-topic.ts';
+import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { dlqHeader } from '../../../src/client/share/dead-letter-log.ts';
+import { fromRetry, retryTopicOf, toRetry } from '../../../src/client/share/retry-topic.ts';
 import { startBroker } from '../../../src/index.ts';
 
 test('the retry topic name is valid for any queue name, and different queues get different retry topics', () => {
@@ -28,4 +30,24 @@ test('a worker receives a message from the retry topic as a redelivery of the or
 
   expect(message).toMatchObject({ topic: 'emails', partition: 3, offset: 17, timestamp: 5, deliveryCount: 3 });
   expect(message).toHaveProperty('headers', { source: Buffer.from('shop') });
+});
+
+test('a header that is too long to be a topic name stays a header, where it counts toward memory limits', () => {
+  const message = { partition: 0, offset: 0, timestamp: 0, key: null, value: null, headers: [] };
+  const stored = (topic: string): ConsumedMessage => ({
+    ...message,
+    topic: 'samsa.retry.emails',
+    headers: (toRetry({ ...message, topic }, 1).headers as { key: string; value: string }[]).map(({ key, value }) => ({
+      key,
+      value: Buffer.from(value),
+    })),
+  });
+  expect(fromRetry(stored('x'.repeat(249))).deliveries).toBe(1);
+  expect(fromRetry(stored('x'.repeat(250)))).toEqual({ message: stored('x'.repeat(250)), deliveries: 0 });
+});
+
+test("a forged dead letter's headers are cut before they become text, which no memory limit counts", () => {
+  const headers = [{ key: '__dlq.errors.topic', value: Buffer.alloc(1_000_000, 'x') }];
+  const letter = { topic: 'dlq', partition: 0, offset: 0, timestamp: 0, key: null, value: null, headers };
+  expect(dlqHeader(letter, 'topic')!.length).toBeLessThan(10_000);
 });
