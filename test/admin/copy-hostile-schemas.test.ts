@@ -12,6 +12,7 @@ import {
 import type { Cluster } from '../../src/client/cluster.ts';
 import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
+import { eventually } from '../support/eventually.ts';
 import { startNode, temporaryDirectory } from './backup/support.ts';
 
 const record = (key: object, value: object | null) => ({
@@ -59,6 +60,18 @@ test.each([
   expect(omission).toContain(`schemas of ${name} cannot be copied`);
   expect(records).toEqual([highest({ [name === ':*:a' ? '*' : '.']: 2 })]);
   expect(select([lost, { ...lost, value: null }], [OWN]).omission).toBeUndefined();
+});
+
+test('a schema that exceeds the size limit once its deletion is folded in is an omission', () => {
+  // Serializing the value again expands each number to 21 digits.
+  const growing = { key: schema('a', 2).key, value: `{"id":2,"schema":"","n":[${Array(100).fill('1e20')}]}` };
+  const deletion = record({ keytype: 'DELETE_SUBJECT', subject: 'a' }, { subject: 'a', version: 1 });
+  const scope = { selectsTopic: undefined, isCopy: () => false, copiesMode: true, maxRecordBytes: 1000 };
+  expect(runToEnd(selectSchemas([growing], [], scope)).records).toEqual([growing]);
+  expect(runToEnd(selectSchemas([OWN, growing, deletion], [], scope))).toMatchObject({
+    records: [highest({ '.': 2 }), OWN],
+    omission: expect.stringContaining('schemas of a cannot be copied'),
+  });
 });
 
 test('a refused schema of another topic is an omission only if a selected schema refers to it', () => {
@@ -253,6 +266,17 @@ test('a restore leaves out a schema that the registry could not read, and a dry 
     expect(stdout + stderr).toContain('big');
   }
   expect(await readSchemas(fresh.cluster)).toEqual([highest({ '.': 7 }), OWN]);
+});
+
+test('a mirror leaves out a schema that exceeds a batch once its deletion is folded in', async () => {
+  const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  const growing = { key: schema('a', 2).key, value: `{"id":2,"schema":"","n":[${Array(60_000).fill('1e20')}]}` };
+  const deletion = record({ keytype: 'DELETE_SUBJECT', subject: 'a' }, { subject: 'a', version: 1 });
+  await addSchemas(old.cluster, () => [OWN, growing, deletion]);
+  await fresh.json('mirror', 'start', 'old', '--from', old.broker.bootstrapServers);
+  const keys = async () => (await readSchemas(fresh.cluster)).map(({ key }) => key);
+  await eventually(async () => expect(await keys()).toContain(OWN.key));
+  expect(await keys()).toEqual([highest(null).key, OWN.key]);
 });
 
 test('a registry that is too large for a mirror can be moved without its topics, as the refusal advises', async () => {

@@ -101,6 +101,15 @@ export function* selectSchemas(
     Buffer.byteLength(key) + Buffer.byteLength(value ?? '') <= maxRecordBytes;
   const entries = yield* entriesOf(source, ({ isValid, record }) => isValid && fits(record));
   const latest = yield* stateOf(entries);
+  // A record can grow: a deletion is folded into its value, and it is appended with this cluster's spelling of the key.
+  const oversized = new Set<string>();
+  for (const [slot, entry] of latest) {
+    if (!fits({ key: (local.get(slot) ?? entry).record.key, value: entry.record.value })) {
+      oversized.add(slot);
+      latest.delete(slot);
+    }
+    yield;
+  }
   const copies = new Set<string>();
   const registered = new Set<string | null>();
   for (const { record, identity, schema, subject } of local.values()) {
@@ -118,7 +127,7 @@ export function* selectSchemas(
   yield;
   const refused = new Set(source);
   yield;
-  for (const { record } of entries) refused.delete(record);
+  for (const { record, slot } of entries) if (!oversized.has(slot)) refused.delete(record);
   const { lost, ids: refusedIds } = yield* schemasAmong(refused, source);
   const needed = new Set([...lost].filter((subject) => isSelected(subject, selectsTopic)));
   for (const { subject, references } of latest.values()) {
