@@ -299,11 +299,14 @@ export async function copyPending(
         const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
         if (!place) continue;
         const request = getOrInsert(requests, place, () => ({ records: [], bytes: 0 }));
+        const bytes = OBJECT_BYTES * (1 + headerCountOf(value)) + (key?.length ?? 0) + value.length;
+        // A large message is sent alone, because the destination applies its size limit to the whole request.
+        if (request.bytes > 0 && request.bytes + bytes > REQUEST_BYTES) {
+          await send(place, request.records);
+          [request.records, request.bytes] = [[], 0];
+        }
         request.records.push({ timestamp: 0, key, value });
-        request.bytes += OBJECT_BYTES * (1 + headerCountOf(value)) + (key?.length ?? 0) + value.length;
-        if (request.bytes < REQUEST_BYTES) continue;
-        requests.delete(place);
-        await send(place, request.records);
+        request.bytes += bytes;
       }
     }
     for (const [place, { records }] of requests) await send(place, records);
