@@ -37,7 +37,7 @@ export function versionOf(state: RegistryState, subject: string, version: number
  * Returns the subject and, if its name has no context prefix, the subjects with the same name in all other contexts.
  */
 export function inAllContexts(state: RegistryState, subject: string): string[] {
-  return [...new Set([subject, ...[...state.contexts].map((context) => qualified(subject, context))])];
+  return [subject, ...state.contextsWithName(subject).map((context) => qualified(subject, context))];
 }
 
 /**
@@ -46,14 +46,15 @@ export function inAllContexts(state: RegistryState, subject: string): string[] {
  * deserializers expect this.
  */
 export function versionsWithId(state: RegistryState, id: number, subject = ''): SchemaVersion[] {
+  return state.withId(contextOfId(state, id, subject), id);
+}
+
+/** Returns the context in which `versionsWithId` finds the ID. */
+export function contextOfId(state: RegistryState, id: number, subject: string): string {
   const { context, name } = splitSubject(subject);
-  const own = state.withId(context, id);
-  if (context !== DEFAULT_CONTEXT || name === '') return own;
-  for (const other of [DEFAULT_CONTEXT, ...state.contexts]) {
-    const found = state.withId(other, id);
-    if (found.some((each) => each.subject === qualified(name, other))) return found;
-  }
-  return own;
+  if (context !== DEFAULT_CONTEXT || name === '') return context;
+  const subjects = state.withIdAndName(id, name).map((each) => each.subject);
+  return subjects.includes(name) ? context : (state.contextsOf(subjects)[0] ?? context);
 }
 
 /** Throws REFERENCE_EXISTS if any of `versions` is referenced by a schema version that is not in that list. */

@@ -3,6 +3,7 @@
  * default context (the empty name). Unset values are inherited from the scope's context, then from the global context.
  */
 
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { JsonObject } from '../../common/collections/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
@@ -85,7 +86,7 @@ export function aliasesBySubject(state: RegistryState, prefix: string): Map<stri
   const aliases = new Map<string, string[]>();
   for (const name of [...state.configs.keys()].filter(prefixMatcher(prefix)).sort()) {
     const subject = withoutAlias(state, name);
-    if (subject !== name) aliases.set(subject, [...(aliases.get(subject) ?? []), name]);
+    if (subject !== name) getOrInsert(aliases, subject, () => []).push(name);
   }
   return aliases;
 }

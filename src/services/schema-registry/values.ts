@@ -5,10 +5,11 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schema-content.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
-import { LATEST, versionOf, versionsWithId } from './queries.ts';
+import { contextOfId, LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
 import { withoutAlias } from './settings.ts';
 import type { SchemaVersion } from './store/records.ts';
@@ -69,11 +70,13 @@ export class SchemaValues {
   readonly #maxValueBytes: number;
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
+  readonly #schemaOf: ReturnType<typeof schemaFinder>;
 
   private constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState) {
     this.#maxValueBytes = registry.maxValueBytes;
     this.#parser = registry.parser(options);
     this.#state = state;
+    this.#schemaOf = schemaFinder(state);
   }
 
   /**
@@ -87,8 +90,10 @@ export class SchemaValues {
     options: TaskOptions,
     messages?: readonly ConsumedMessage[],
   ): Promise<SchemaValues> {
-    const suffices = (state: RegistryState): boolean =>
-      messages?.some((each) => (schemaOf(state, each, 'value') ?? schemaOf(state, each, 'key')) !== undefined) === true;
+    const suffices = (state: RegistryState): boolean => {
+      const schemaOf = schemaFinder(state);
+      return messages?.some((each) => (schemaOf(each, 'value') ?? schemaOf(each, 'key')) !== undefined) === true;
+    };
     return new SchemaValues(
       registry,
       options,
@@ -107,7 +112,7 @@ export class SchemaValues {
     for (let bytes = 0; from + messages.length < all.length; ) {
       const message = all[from + messages.length]!;
       for (const part of PARTS) {
-        const found = schemaOf(this.#state, message, part);
+        const found = this.#schemaOf(message, part);
         if (found === undefined || found.data.length > this.#maxValueBytes) continue;
         const { schema, data } = found;
         const maxBytes = Math.min(MIN_TEXT_LENGTH + GROWTH * data.length, MAX_GROWTH * this.#maxValueBytes);
@@ -245,14 +250,36 @@ function encodeError(
   return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
 }
 
-function schemaOf(state: RegistryState, message: ConsumedMessage, part: MessagePart) {
-  const mark = schemaMark(message, part);
-  if (mark === undefined) return undefined;
-  const subject = `${message.topic}-${part}`;
-  const all =
-    typeof mark.id === 'number' ? versionsWithId(state, mark.id, subject) : state.withGuid(formatGuid(mark.id));
-  const schema = all.find((each) => each.subject === subject) ?? all[0];
-  return schema && { schema, data: mark.data };
+/**
+ * Returns a function that finds the schema of a key or value, preferring a version of the topic's own subject. Any
+ * number of versions can share an ID or GUID, so it examines each such group only once.
+ */
+function schemaFinder(state: RegistryState) {
+  const byId = new Map<string, SchemaVersion | null>();
+  const byGuid = new Map<string, { first: SchemaVersion | undefined; bySubject: Map<string, SchemaVersion> }>();
+  const withId = (id: number, subject: string) =>
+    getOrInsert(
+      byId,
+      `${id} ${subject}`,
+      () =>
+        state.withIdAndName(id, subject).find((each) => each.subject === subject) ??
+        state.firstWithId(contextOfId(state, id, subject), id) ??
+        null,
+    );
+  const withGuid = (guid: string, subject: string) => {
+    const { first, bySubject } = getOrInsert(byGuid, guid, () => {
+      const all = state.withGuid(guid);
+      return { first: all[0], bySubject: new Map(all.reverse().map((each) => [each.subject, each])) };
+    });
+    return bySubject.get(subject) ?? first;
+  };
+  return (message: ConsumedMessage, part: MessagePart) => {
+    const mark = schemaMark(message, part);
+    if (mark === undefined) return undefined;
+    const subject = `${message.topic}-${part}`;
+    const schema = typeof mark.id === 'number' ? withId(mark.id, subject) : withGuid(formatGuid(mark.id), subject);
+    return schema ? { schema, data: mark.data } : undefined;
+  };
 }
 
 /**
@@ -277,6 +304,8 @@ export async function decodeMessages(
   const all: DecodedMessage[] = [];
   let bytes = 0;
   while (all.length < messages.length) {
+    // A batch whose schemas all have broken references takes time, but never waits for the sandbox.
+    if (all.length > 0) await new Promise<void>((resolve) => cluster.ports.clock.nextTurn(resolve));
     const batch = await values.decodeBatch(messages, all.length);
     for (const message of batch.messages) {
       all.push(message);

@@ -4,11 +4,12 @@
 
 import { isInteger, type Reference } from '../../../client/schema-content.ts';
 import { exceedsReferenceLimits } from '../../../client/schemas-topic.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
-import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher, splitSubject } from '../subjects.ts';
 import { contextKey, readSchemaValue, type SchemaVersion, type StoreRecord, schemaKey, subjectKey } from './records.ts';
 
 export class RegistryState {
@@ -22,8 +23,11 @@ export class RegistryState {
   readonly contexts = new Set<string>();
   /** The highest schema ID in each context. */
   readonly highestIds = new Map<string, number>();
+  /** Numbers that increase in the order of `contexts`. */
+  readonly #contextRanks = new Map<string, number>();
   readonly #subjects = new Map<string, Map<IntegerKey, SchemaVersion>>();
   readonly #byId = new Index<SchemaVersion>();
+  readonly #byIdAndName = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
   readonly #byReference = new Index<SchemaVersion>();
   /**
@@ -68,6 +72,29 @@ export class RegistryState {
 
   withId(context: string, id: number): SchemaVersion[] {
     return this.#byId.get(`${id} ${context}`);
+  }
+
+  firstWithId(context: string, id: number): SchemaVersion | undefined {
+    return this.#byId.first(`${id} ${context}`);
+  }
+
+  /** Returns the versions that have this ID and this unqualified subject name, from all contexts. */
+  withIdAndName(id: number, name: string): SchemaVersion[] {
+    return this.#byIdAndName.get(`${id} ${name}`);
+  }
+
+  /** Returns the contexts other than the default one that have a subject with this unqualified name, oldest first. */
+  contextsWithName(name: string): string[] {
+    if (this.contexts.size === 0) return [];
+    const named = [...this.#subjects.keys()].filter((each) => each.endsWith(name) && splitSubject(each).name === name);
+    return this.contextsOf(named);
+  }
+
+  /** Returns the members of `contexts` that have one of the subjects, oldest first. */
+  contextsOf(subjects: readonly string[]): string[] {
+    const ranks = this.#contextRanks;
+    const listed = [...new Set(subjects.map(contextOf))].filter((each) => ranks.has(each));
+    return listed.sort((a, b) => ranks.get(a)! - ranks.get(b)!);
   }
 
   /** Returns the versions that have this GUID, from all contexts. */
@@ -129,6 +156,8 @@ export class RegistryState {
         if (typeof key.context !== 'string') return undefined;
         if (value === null) this.contexts.delete(key.context);
         else if (key.context !== DEFAULT_CONTEXT) this.contexts.add(key.context);
+        if (!this.contexts.has(key.context)) this.#contextRanks.delete(key.context);
+        else getOrInsert(this.#contextRanks, key.context, () => this.#appliedRecords);
         return contextKey(key.context);
       case 'DELETE_SUBJECT':
         if (isInteger(value?.version)) this.#deleteUpTo(subject, value.version);
@@ -182,7 +211,8 @@ export class RegistryState {
   }
 
   *#entriesOf({ subject, id, guid, references }: SchemaVersion): Generator<[Index<SchemaVersion>, string]> {
-    const context = contextOf(subject);
+    const { context, name } = splitSubject(subject);
+    yield [this.#byIdAndName, `${id} ${name}`];
     yield [this.#byId, `${id} ${context}`];
     yield [this.#byGuid, guid];
     for (const each of references) yield [this.#byReference, `${each.version} ${qualified(each.subject, context)}`];
@@ -206,6 +236,10 @@ class Index<T> {
 
   get(key: string): T[] {
     return [...(this.#sets.get(textKey(key)) ?? [])];
+  }
+
+  first(key: string): T | undefined {
+    return this.#sets.get(textKey(key))?.values().next().value;
   }
 
   add(key: string, value: T): void {
