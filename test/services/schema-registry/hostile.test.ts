@@ -140,3 +140,15 @@ test('a record that claims the highest possible ID does not end all registration
   expect(ids[0]).not.toBe(ids[1]);
   expect((await ask(`GET /schemas/ids/${ids[0]}`)).body).toMatchObject(avro(['b']));
 });
+
+test('a list that repeats aliases beyond the size limit is refused, and can be read in pages', async () => {
+  await register('s', avro(['id']));
+  const record = (key: object, value: object) => ({ key: JSON.stringify(key), value: JSON.stringify(value) });
+  const version = (at: number) =>
+    record({ keytype: 'SCHEMA', subject: 's', version: at + 2 }, { id: 1, ...avro(['id']) });
+  const alias = (at: number) => record({ keytype: 'CONFIG', subject: `${at}`.padEnd(900, 'a') }, { alias: 's' });
+  await broker.produce('_schemas', [...times(300, version), ...times(300, alias)]);
+  const { status, body } = await ask('GET /schemas?aliases=true');
+  expect([status, body.message]).toEqual([422, expect.stringContaining('offset and limit')]);
+  expect((await ask('GET /schemas?aliases=true&offset=300&limit=1')).body[0].aliases).toHaveLength(300);
+});

@@ -29,6 +29,11 @@ type Request = FastifyRequest<{
 const UNSUPPORTED_QUERIES = ['findTags', 'resourceType', 'associationType', 'lifecycle'];
 const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags'];
 
+/** The size limit of a list, unless `http.max.in.flight.bytes` is higher. Aliases can make it far exceed the registry. */
+const MAX_LIST_BYTES = 64 * 1024 * 1024;
+/** The estimated memory that each item of a list takes, apart from its text, until the list has been serialized. */
+const ITEM_BYTES = 128;
+
 /** A response that is sent verbatim instead of serialized as JSON. */
 export class PlainText {
   readonly text: string;
@@ -69,18 +74,44 @@ export class Routes {
           );
           if (result === undefined) return reply.status(204).send();
           // Send a buffer; otherwise Fastify would add a charset to the content type.
-          const body = Array.isArray(result)
-            ? await listAsJson(result, (each) => JSON.stringify(each), this.#context.scheduler)
-            : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
-          if (request.method === 'GET' && !this.#context.admitted(request).grow(body.length)) {
-            throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
-          }
+          const body = await this.#serialized(request, result);
           const { accept = '' } = request.headers;
           const isPlain = accept.includes('application/json') && !accept.includes(this.#type);
           return reply.type(isPlain ? 'application/json' : this.#type).send(body);
         },
       });
     }
+  }
+
+  /** Serializes a result. That of a GET is charged as it grows, because concurrent lists are built in turns. */
+  async #serialized(request: Request, result: unknown): Promise<Buffer> {
+    const { config, scheduler } = this.#context;
+    const memory = this.#context.admitted(request);
+    const maxBytes = Math.max(MAX_LIST_BYTES, config.httpMaxInFlightBytes);
+    let heldBytes = 0;
+    const reserve = (bytes: number): void => {
+      if (request.method !== 'GET') return;
+      // Reserve the total anew, because only a single reservation may exceed the limit while nothing else is in flight.
+      memory.shrink(heldBytes);
+      if (!memory.grow(bytes))
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+      heldBytes = bytes;
+    };
+    let listBytes = 0;
+    const toText = (item: unknown): string => {
+      const text = JSON.stringify(item);
+      listBytes += Buffer.byteLength(text) + 1;
+      if (listBytes > maxBytes) {
+        throw new RegistryError('INVALID_REQUEST', `The list exceeds ${maxBytes} bytes; read it with offset and limit`);
+      }
+      reserve(listBytes + ITEM_BYTES * (result as unknown[]).length);
+      return text;
+    };
+    const body = Array.isArray(result)
+      ? await listAsJson(result, toText, scheduler)
+      : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
+    reserve(body.length);
+    return body;
   }
 }
 
@@ -189,8 +220,11 @@ export class Call {
   }
 
   /** Reads the registry's state as the request's user. See `SchemaStore.read`. */
-  read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
-    return this.registry.store.read(this.cluster, suffices);
+  async read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
+    const state = await this.registry.store.read(this.cluster, suffices);
+    // One read can end the waits of many requests, each of which may scan the registry, so they take turns.
+    await this.#context.scheduler.slices().pause();
+    return state;
   }
 
   get isReadOnly(): boolean {
