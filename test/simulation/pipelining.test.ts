@@ -27,8 +27,8 @@ it.each([
   await world.finish(previous!.broker.stop());
   await world.run(2000);
 
-  // Without the follower, no request can complete.
-  follower!.machine.kill();
+  // Without the follower, no request can complete. A killed one could leave the ISR before the requests arrive.
+  world.network.isolate(follower!.machine.name);
   for (const sequence of [0, 1, 2]) {
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: produced(7, sequence, ['v']) }] }];
     void link.send(api.produce, { acks: -1, timeoutMs: SOON_MS, topicData }, { maxVersion: 12 });
