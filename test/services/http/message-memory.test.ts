@@ -275,6 +275,22 @@ test('a page of dead letters is limited by their decoded size', async () => {
   expect(await listDeadLetters(cluster, 't', { limit: 1000 })).toHaveLength(12);
 });
 
+test("a dead letter's topic and error count toward the memory of its page", async () => {
+  const http = await holding([], { 'http.max.in.flight.bytes': String(16 * 1024 ** 2) });
+  await http.call('POST', '/queues/t/settings', { deadLetterTopic: 'dlq.t' });
+  // JSON needs six characters for each of these, so 1,000 letters would take 36 MB.
+  const text = '\x01'.repeat(3000);
+  const headers = { '__dlq.errors.group': 't', '__dlq.errors.topic': text, 'samsa-dlq-error': text };
+  const entries = Object.entries({ ...headers, 'samsa-dlq-timestamp': '0' });
+  const letter = { partition: 0, headers: entries.map(([key, value]) => ({ key, value: Buffer.from(value) })) };
+  const client = http.broker.localClient({});
+  onTestFinished(() => client.close());
+  for (let count = 0; count < 10; count++) await client.produce('dlq.t', Array(100).fill(letter));
+  const { status, body } = await http.call('GET', '/queues/t/dead-letters?limit=1000');
+  expect(status).toBe(200);
+  expect(JSON.stringify(body).length).toBeLessThan(16 * 1024 ** 2);
+});
+
 test("one read of a queue's retry or dead-letter topic decodes about 8,000 headers", async () => {
   const read = await readAt(await withHeavyLetters(), { topic: 'dlq.t', partition: 0, offset: 0 }, {});
   expect([read.messages.length, read.nextOffset]).toEqual([1, 1]);

@@ -2,12 +2,13 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ConsumedMessage } from '../../../client/messages.ts';
 import { countDeadLetters, deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import { KeyedMutex } from '../../../common/async/mutex.ts';
 import type { HttpContext } from '../context.ts';
-import { NoMemory, reserve } from '../message-memory.ts';
+import { NoMemory, reserve, sentBytes } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -102,13 +103,11 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       const page = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
       const memory = context.admitted(request);
       memory.shrink(reservedBytes);
-      const letters = page.letters.slice(
-        0,
-        reserve(
-          page.letters.map(({ message }) => message),
-          memory,
-        ).length,
-      );
+      const errors = new Map(page.letters.map(({ message, error }) => [message, error ?? '']));
+      // These two texts come from headers that any writer can forge. A character takes up to six as JSON, and two itself.
+      const bytesOf = (message: ConsumedMessage) =>
+        sentBytes(message) + 8 * (message.topic.length + errors.get(message)!.length);
+      const letters = page.letters.slice(0, reserve([...errors.keys()], memory, bytesOf).length);
       if (letters.length === 0 && page.letters.length > 0) throw new NoMemory();
       const next = letters.length < page.letters.length ? letters.at(-1)!.id : page.next;
       const body = await listAsJson(
