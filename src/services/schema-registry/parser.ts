@@ -5,6 +5,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { SchemaContent } from '../../client/schema-content.ts';
 import { MAX_REFERENCES } from '../../client/schemas-topic.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { MAX_DEPTH, type Source } from './formats/format.ts';
@@ -118,10 +119,13 @@ function referencesOf(
 ): Source['references'] {
   const found: Source['references'][number][] = [];
   const names = new Set<string>();
+  const visited = new Set<SchemaVersion>();
   let length = content.schema.length;
   const visit = (referrer: string, { references }: SchemaContent, depth: number): void => {
     for (const reference of references) {
       const { name, version } = reference;
+      // Longer names collide in a set (ADR 0075). A request cannot have one, but a copied record can.
+      if (name.length > MAX_KEY_LENGTH) throw invalidSchema(`a reference name has over ${MAX_KEY_LENGTH} characters`);
       if (names.has(name)) continue;
       names.add(name);
       const target = state.version(referredSubject(reference, referrer), version);
@@ -132,11 +136,12 @@ function referencesOf(
       }
       if (target.schemaType !== content.schemaType)
         throw invalidSchema(`reference ${name} has schema type ${target.schemaType}, expected ${content.schemaType}`);
-      length += target.schema.length;
+      length += name.length + target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
         throw invalidSchema('it has too many references, or the referenced schemas are too long');
       }
-      visit(target.subject, target, depth + 1);
+      if (!visited.has(target)) visit(target.subject, target, depth + 1);
+      visited.add(target);
       found.push({ name, text: target.schema });
     }
   };

@@ -1,4 +1,5 @@
 /** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
+import { createHash } from 'node:crypto';
 import type { Cluster } from '../../client/cluster.ts';
 import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schema-content.ts';
 import {
@@ -8,6 +9,7 @@ import {
   MAX_REFERRING_CONTEXT_CHARS,
 } from '../../client/schemas-topic.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, versionIn, withVersion } from './contracts.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
@@ -97,7 +99,9 @@ export class SchemaRegistry {
   async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
     const subject = withoutAlias(state, request.subject);
     const existing = inAllContexts(state, subject).filter((each) => state.versions(each, withDeleted).length > 0);
+    const slices = this.#scheduler.slices().begin();
     for (const each of existing) {
+      if (slices.isOver) await slices.pause();
       const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
         (failure: unknown) => {
           // Ignore failures in other contexts, because the schemas that this one references may exist only in the
@@ -208,9 +212,11 @@ export class SchemaRegistry {
         `it can have at most ${MAX_REFERENCES} references, and none in a context whose name has over ${MAX_REFERRING_CONTEXT_CHARS} characters`,
       );
     }
+    const latest = new Map<string, number>();
     const references = given.references.map((each) => {
-      const latest = each.version === LATEST ? state.versions(referredSubject(each, subject)).at(-1) : undefined;
-      return { ...each, version: latest?.version ?? each.version };
+      if (each.version !== LATEST) return each;
+      const target = referredSubject(each, subject);
+      return { ...each, version: getOrInsert(latest, target, () => state.versions(target).at(-1)?.version ?? LATEST) };
     });
     if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1));
     const content = { schemaType: given.schemaType, schema: given.schema, references };
@@ -246,11 +252,14 @@ export class SchemaRegistry {
     versions: readonly SchemaVersion[],
   ): Promise<SchemaVersion | undefined> {
     const { normalize, parsed, references } = wanted;
-    const exact = versions.findLast((each) => isSameContent(each, wanted));
-    if (exact !== undefined) return exact;
-    const parser = this.parser(wanted);
+    const newestFirst = versions.toReversed();
     const slices = this.#scheduler.slices().begin();
-    for (const each of versions.toReversed()) {
+    for (const each of newestFirst) {
+      if (slices.isOver) await slices.pause();
+      if (isSameContent(each, wanted)) return each;
+    }
+    const parser = this.parser(wanted);
+    for (const each of newestFirst) {
       if (slices.isOver) await slices.pause();
       // Java serializers send an Avro schema with its references inlined, so a request without references may match a
       // stored version that has some.
@@ -304,18 +313,38 @@ function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return a.schema === b.schema && hasSameParts(a, b);
 }
 
+/**
+ * Returns a function that digests a part of a schema. Parts are immutable, so each is serialized only once, however many
+ * versions it is compared with.
+ */
+function digester<T extends object>(canonical: (part: T | undefined) => unknown): (part: T | undefined) => string {
+  const digests = new WeakMap<T, string>();
+  const digest = (part: T | undefined): string =>
+    createHash('sha256')
+      .update(sortedJson([canonical(part)]))
+      .digest('base64');
+  const ofMissing = digest(undefined);
+  return (part) => (part === undefined ? ofMissing : getOrInsert(digests, part, () => digest(part)));
+}
+
+const digestOf = digester<object>((part) => part);
+const referencesDigest = digester<SchemaContent['references']>((references) => references?.map(sortedJson).sort());
+const unnumberedDigest = digester<NonNullable<SchemaContent['metadata']>>((part) => withVersion(part, undefined));
+
 /** Whether two schemas are equal in everything except their text: schema type, references, metadata and rules. */
-function hasSameParts(a: SchemaContent, b: SchemaContent): boolean {
-  const parts = ({ schemaType, references, metadata, ruleSet }: SchemaContent): string =>
-    sortedJson([schemaType, references.map(sortedJson).sort(), metadata, ruleSet]);
-  return parts(a) === parts(b);
+function hasSameParts(a: SchemaContent, b: SchemaContent, metadataDigest: typeof unnumberedDigest = digestOf): boolean {
+  return (
+    a.schemaType === b.schemaType &&
+    metadataDigest(a.metadata) === metadataDigest(b.metadata) &&
+    digestOf(a.ruleSet) === digestOf(b.ruleSet) &&
+    referencesDigest(a.references) === referencesDigest(b.references)
+  );
 }
 
 /** Like `hasSameParts`, but `confluent:version` must match only if the request sets it. */
 function matchesParts(stored: SchemaVersion, wanted: SchemaContent): boolean {
   const [own, requested] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
   if (own === undefined && requested === undefined) return hasSameParts(stored, wanted);
-  const unnumbered = (schema: SchemaContent) => ({ ...schema, metadata: withVersion(schema.metadata, undefined) });
   const agrees = requested === undefined || requested === (own ?? String(stored.version));
-  return agrees && hasSameParts(unnumbered(stored), unnumbered(wanted));
+  return agrees && hasSameParts(stored, wanted, unnumberedDigest);
 }

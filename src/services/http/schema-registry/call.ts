@@ -33,6 +33,8 @@ const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagate
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
 /** The estimated memory that each item of a list takes, apart from its text, until the list has been serialized. */
 const ITEM_BYTES = 128;
+/** The most values of a query parameter that takes a list. Each may be compared with every version of a subject. */
+const MAX_QUERY_VALUES = 100;
 
 /** A response that is sent verbatim instead of serialized as JSON. */
 export class PlainText {
@@ -159,15 +161,19 @@ export class Call {
   }
 
   queries(name: string): string[] {
-    return [this.#request.query[name] ?? []].flat();
+    const values = [this.#request.query[name] ?? []].flat();
+    if (values.length <= MAX_QUERY_VALUES) return values;
+    throw new RegistryError('INVALID_REQUEST', `The parameter ${name} can have at most ${MAX_QUERY_VALUES} values`);
   }
 
+  /** Routes call this and `flag` for each item of a list, so their cost must not depend on the size of the query. */
   query(name: string): string | undefined {
-    return this.queries(name)[0];
+    const given = this.#request.query[name];
+    return Array.isArray(given) ? given[0] : given;
   }
 
   flag(name: string): boolean {
-    return this.query(name)?.toLowerCase() === 'true';
+    return /^true$/i.test(this.query(name) ?? '');
   }
 
   /** Returns the part of the list that the `offset` and `limit` query parameters select. */
