@@ -230,7 +230,7 @@ async function runRound(round) {
       injected[each] += 1;
     }
     await sleep(random() * (options.short ? 1000 : size > 1 ? nemesis.pick([500, 8000, 12_000]) : 1000));
-    nemesis.heal();
+    await nemesis.heal();
     log('healed');
     isRecovered = false;
     totals.steps += 1;

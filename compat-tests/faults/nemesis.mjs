@@ -48,8 +48,8 @@ export class Nemesis {
   }
 
   /** Undoes all faults. Restarts stopped nodes, but does not wait for them to become ready. */
-  heal() {
-    for (const undo of this.#undo.splice(0)) undo();
+  async heal() {
+    await Promise.all(this.#undo.splice(0).map((undo) => undo()));
     this.supervise();
   }
 
@@ -108,6 +108,9 @@ export class Nemesis {
     const { clock } = this.#machineOf(node.id);
     clock.setOffset(seconds);
     this.#undo.push(() => clock.setOffset(0));
+    // Apache Kafka times its reconnect backoff with the wall clock. If a connection closes while the clock is 12 hours
+    // ahead, it does not reconnect for 12 hours unless it is restarted.
+    if (node.kind !== 'samsa' && seconds === far) this.#undo.push(() => node.end());
     return `shift the clock of ${node.id} by ${seconds} s`;
   }
 
