@@ -168,7 +168,9 @@ export class ShardRunner<S extends Shard<R>, R> {
       ledger.client = client;
       try {
         const bytes = pipeline.append(write.decide(shard), write, producer);
-        if (client !== undefined && bytes > 0 && !write.isDone) write.release = budget?.holdUncommitted(client, bytes);
+        // The operation may have named the payer.
+        const payer = ledger.client;
+        if (payer !== undefined && bytes > 0 && !write.isDone) write.release = budget?.holdUncommitted(payer, bytes);
       } finally {
         ledger.client = undefined;
       }

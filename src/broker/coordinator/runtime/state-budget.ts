@@ -139,6 +139,15 @@ export class StateLedger {
     return this.#budget?.admits(this.client ?? UNKNOWN_CLIENT, bytes, demand) ?? true;
   }
 
+  /**
+   * Charges the current operation to the owner of a record.
+   * @throws COORDINATOR_LOAD_IN_PROGRESS, see `StateBudget.checkUncommitted`
+   */
+  chargeOwnerOf(key: Buffer): void {
+    this.client = this.ownerOf(key) ?? UNKNOWN_CLIENT;
+    this.#budget?.checkUncommitted(this.client);
+  }
+
   /** Like `admits`, but throws `error` instead of returning false. */
   check(bytes: number, demand: Demand, error: ErrorName): void {
     if (this.admits(bytes, demand)) return;

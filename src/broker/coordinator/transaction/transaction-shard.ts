@@ -25,7 +25,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
   /**
    * Checks that the memory budget has room for a new transactional ID or for added partitions. Ending a transaction is
    * always allowed.
-   * @throws POLICY_VIOLATION
+   * @throws POLICY_VIOLATION, COORDINATOR_LOAD_IN_PROGRESS
    */
   checkBudget(transactionalId: string, next: Transaction): void {
     const { ledger } = this;
@@ -35,7 +35,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
     } else if (next.state === 'ONGOING') {
       // Charge the added partitions to the client that created the transactional ID, because the request itself may
       // come from a broker acting on the producer's behalf.
-      ledger.client = ledger.ownerOf(transactionKey(transactionalId));
+      ledger.chargeOwnerOf(transactionKey(transactionalId));
       ledger.check(heapBytes(next.partitions) - heapBytes(before.partitions), 'growth', 'POLICY_VIOLATION');
     }
   }
