@@ -72,7 +72,7 @@ export interface FetchOutcome {
   waitEnded(): void;
   /** Whether the response already has records from an earlier part of the same request. Set by the fetch. */
   hasRecords: boolean;
-  /** The monotonic time at which a `read_committed` response counts as full, for all its parts. Set by the fetch. */
+  /** The monotonic time at which the response counts as full, for all its parts. Set by the fetch. */
   fullAtMs?: number | undefined;
 }
 
@@ -92,10 +92,11 @@ const UNCOUNTED_BYTES = 1024;
 const FREE_ABORTED = 1000;
 
 /**
- * A `read_committed` response counts as full once its reads have taken this long, because the size limits do not bound
- * the searches for aborted transactions.
+ * A consumer's response counts as full once its reads have taken this long, if it is `read_committed` or has many
+ * partitions. The size limits bound neither the searches for aborted transactions, nor the reads of batches that turn
+ * out not to fit.
  */
-const MAX_COMMITTED_READS_MS = 200;
+const MAX_READS_MS = 200;
 /** A fetch of up to this many partitions takes about as long as any small request. */
 const FEW_PARTITIONS = 100;
 
@@ -343,9 +344,11 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   /** The first call starts the timer. */
   #isOutOfTime(): boolean {
-    if (this.#options.isolation !== 'lastStable') return false;
+    const { isolation, follower } = this.#options;
+    if (isolation !== 'lastStable' && (follower !== undefined || this.#partitions.length <= FEW_PARTITIONS))
+      return false;
     const nowMs = this.#ports.clock.monotonic();
-    this.#response.fullAtMs ??= nowMs + MAX_COMMITTED_READS_MS;
+    this.#response.fullAtMs ??= nowMs + MAX_READS_MS;
     return nowMs >= this.#response.fullAtMs;
   }
 

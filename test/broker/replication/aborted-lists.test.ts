@@ -1,5 +1,6 @@
 /** The lists of aborted transactions in `read_committed` fetches. */
 import { describe, expect, it } from 'vitest';
+import type { Isolation } from '../../../src/broker/log/log.ts';
 import { Fetch } from '../../../src/broker/replication/fetch.ts';
 import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
@@ -17,7 +18,7 @@ async function fetchSpanned(
   repeats: number,
   maxBytes: number,
   memoryBytes = 1024 ** 3,
-  { readMs = 0, goneAt = Infinity, earlierParts = {} } = {},
+  { readMs = 0, goneAt = Infinity, earlierParts = {}, isolation = 'lastStable' as Isolation } = {},
 ) {
   const replicas = await Replicas.open(1);
   const { leader } = replicas;
@@ -35,7 +36,7 @@ async function fetchSpanned(
   const reads = await new Fetch(
     wanted,
     {
-      ...{ client: 'User:alice', maxWaitMs: 0, minBytes: 1, maxBytes, isolation: 'lastStable', mayStayInFile: false },
+      ...{ client: 'User:alice', maxWaitMs: 0, minBytes: 1, maxBytes, isolation, mayStayInFile: false },
       ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined, follower: undefined },
       find: () => {
         started++;
@@ -52,11 +53,19 @@ async function fetchSpanned(
   const { heldBytes } = fetchMemory;
   for (const sent of onSent) sent();
   expect(fetchMemory.heldBytes).toBe(0);
-  const lengths = (reads ?? []).map(({ data }) => data.abortedTransactions!.length);
+  const lengths = (reads ?? []).map(({ data }) => data.abortedTransactions?.length);
   const sizes = (reads ?? []).map(({ recordsBytes }) => recordsBytes);
   // Records never come without their list.
-  expect(lengths.filter((length, at) => sizes[at]! > 0 && length !== OPEN)).toEqual([]);
-  return { reads, started, lengths, sizes, heldBytes, listed: lengths.reduce((sum, length) => sum + length, 0) };
+  const expected = isolation === 'lastStable' ? OPEN : undefined;
+  expect(lengths.filter((length, at) => sizes[at]! > 0 && length !== expected)).toEqual([]);
+  return {
+    reads,
+    started,
+    lengths,
+    sizes,
+    heldBytes,
+    listed: lengths.reduce((sum: number, length) => sum + (length ?? 0), 0),
+  };
 }
 
 describe('aborted transactions', () => {
@@ -76,6 +85,15 @@ describe('aborted transactions', () => {
     expect(heldBytes).toBeGreaterThan(listed * 100);
     expect(listed).toBeLessThanOrEqual(400_000 / 100 + OPEN);
   });
+});
+
+it.each([
+  [100, 100],
+  [101, 0],
+])('a read_uncommitted fetch of %i partitions whose time is over reads %i', async (repeats, served) => {
+  const options = { isolation: 'highWatermark', earlierParts: { hasRecords: true, fullAtMs: 0 } } as const;
+  const { sizes } = await fetchSpanned(repeats, 1024 ** 2, undefined, options);
+  expect(sizes.filter((size) => size > 0)).toHaveLength(served);
 });
 
 describe('searches for aborted transactions', () => {
