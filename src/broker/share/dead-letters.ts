@@ -30,7 +30,6 @@ import { type ExcerptFor, MAX_HEADERS } from '../../common/records/excerpt.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
-import { THIS_BROKER } from '../replication/fetch-memory.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { DeadLetterBudget } from './dead-letter-budget.ts';
 import { readLogs } from './log-read.ts';
@@ -340,12 +339,13 @@ async function readOriginals(
   await nextTurn(ports.clock);
   if (offset < partition.log.logStartOffset) return none(partition.log.logStartOffset);
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.
-  const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
+  const limits = { client: requester.client, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset: offset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
-    // The records are still being fetched from remote storage. The read has already waited, so retry immediately.
+    // The records are still in remote storage, or have no room in the client's share. The read has already waited.
+    // The caller repeats it, but gives up its part of the budget when its time is over.
     release();
-    return readOriginals(partition, offset, maxRecordBytes, requester, ports);
+    return none(offset);
   }
   const { error } = reads[0]!;
   if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
