@@ -6,6 +6,7 @@ import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../common/async/retry.ts';
+import { nextTurn } from '../common/async/sleep.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './broker-connection.ts';
@@ -330,6 +331,11 @@ export function isTransientFailure(failure: unknown): boolean {
  */
 function isWrongBroker(failure: unknown): boolean {
   return failure instanceof KafkaError && failure.error === 'REBOOTSTRAP_REQUIRED';
+}
+
+/** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */
+export async function yieldInBroker({ ports }: Cluster): Promise<void> {
+  if (ports.scheduler !== undefined) await nextTurn(ports.clock);
 }
 
 /** Thrown when a topic does not exist and will not be created automatically, so that there is no point in retrying. */

@@ -7,6 +7,8 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
+import { freeMemory } from '../common/platform/free-memory.ts';
+import { LARGE_BATCH_BYTES } from '../common/records/decompression.ts';
 import { inTurn, TurnRefused, Unpacker } from '../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
@@ -238,7 +240,11 @@ async function fetchAndUnpack(
       return fetched;
     };
     const packed = responses.flatMap(({ each }) => each.records ?? []);
-    return await inTurn(cluster.ports.unpackingTurn, packed, unpack);
+    const { unpackingTurn } = cluster.ports;
+    return await inTurn(unpackingTurn, packed, unpack).finally(() => {
+      // The messages are copies. In a broker, large responses would otherwise add up until they are collected.
+      if (unpackingTurn !== undefined) for (const each of packed) if (each.length > LARGE_BATCH_BYTES) freeMemory(each);
+    });
   } catch (failure) {
     signal?.throwIfAborted();
     const error = requestError(failure);

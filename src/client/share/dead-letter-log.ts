@@ -12,12 +12,11 @@ import {
 import { DLQ_HEADER_PREFIX, MAX_ERROR_LENGTH, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { nextTurn } from '../../common/async/sleep.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
 import { QUEUE_MAX_OBJECTS } from '../../common/records/unpacker.ts';
-import type { Cluster } from '../cluster.ts';
+import { type Cluster, yieldInBroker } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../fetch.ts';
@@ -146,11 +145,6 @@ export async function startsAfter(cluster: Cluster, place: TopicPartition, timeM
 export async function spanOf(cluster: Cluster, { topic }: DeadLetterLog, partition: number): Promise<Span> {
   const place = { topic, partition };
   return [(await recordAt(cluster, place, 0)).timestamp, (await recordAt(cluster, place, MAX_TIMESTAMP)).timestamp];
-}
-
-/** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */
-async function yieldInBroker({ ports }: Cluster): Promise<void> {
-  if (ports.scheduler !== undefined) await nextTurn(ports.clock);
 }
 
 async function recordAt(cluster: Cluster, place: TopicPartition, timestamp: number) {

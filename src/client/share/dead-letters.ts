@@ -5,7 +5,8 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { type Cluster, yieldInBroker } from '../cluster.ts';
 import { requestError } from '../errors.ts';
 import type { Position } from '../fetch.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
@@ -38,6 +39,8 @@ const DEFAULT_PAGE_SIZE = 100;
 /** The maximum number of offsets and decoded bytes to read for one count, one page of results or one transaction. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
+/** Sizes do not bound the work of a count or a page: each read may decompress a large batch for one small record. */
+const MAX_SCAN_MS = 5000;
 /**
  * Use small segments so that compaction keeps this topic short, because the whole topic is read each time the dead
  * letters are counted.
@@ -105,11 +108,12 @@ export function deadLetterPage(
     const open = await unresolved(cluster, log, wanted);
     const originals = new Originals(cluster, queue);
     const letters: StoredDeadLetter[] = [];
-    const budget = new Budget(open);
+    const budget = new Budget(open, cluster.ports.clock);
     for await (const chunk of chunksOf(cluster, log, open)) {
       budget.spend(chunk);
       for (const letter of chunk.letters) {
-        if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES)
+        const isLate = budget.isLate && letters.length > 0 && !isComplete(letter);
+        if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES || isLate)
           return { letters, next: letters.at(-1)!.id };
         // Ignore a failure to read the original. A user without Read permission on the queue's topic can still see the
         // data in the dead letter itself.
@@ -148,7 +152,7 @@ export async function countDeadLetters(cluster: Cluster, queue: string): Promise
   const log = await findLog(cluster, queue);
   if (log === undefined) return 0;
   const open = await unresolved(cluster, log);
-  const budget = new Budget(open);
+  const budget = new Budget(open, cluster.ports.clock);
   let count = 0;
   for await (const chunk of chunksOf(cluster, log, open)) {
     budget.spend(chunk);
@@ -349,13 +353,21 @@ class Budget {
   unread: number;
   #offsets = 0;
   #bytes = 0;
+  readonly #clock: Clock;
+  readonly #deadlineMs: number;
 
-  constructor(wanted: Offsets) {
+  constructor(wanted: Offsets, clock: Clock) {
     this.unread = sizeOf(wanted.flat());
+    this.#clock = clock;
+    this.#deadlineMs = clock.monotonic() + MAX_SCAN_MS;
+  }
+
+  get isLate(): boolean {
+    return this.#clock.monotonic() >= this.#deadlineMs;
   }
 
   get isSpent(): boolean {
-    return this.#offsets >= MAX_SCANNED_OFFSETS || this.#bytes >= MAX_SCANNED_BYTES;
+    return this.#offsets >= MAX_SCANNED_OFFSETS || this.#bytes >= MAX_SCANNED_BYTES || this.isLate;
   }
 
   spend({ covered, bytes }: Chunk): void {
@@ -453,6 +465,7 @@ class Originals {
   async #boundsOf(origin: Position): Promise<Range | undefined> {
     const name = partitionName(origin);
     if (this.#bounds.has(name)) return this.#bounds.get(name);
+    await yieldInBroker(this.#cluster);
     const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
     const [bounds] = exists ? await boundsOf(this.#cluster, [origin]) : [];
     this.#bounds.set(name, bounds);

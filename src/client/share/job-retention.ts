@@ -1,7 +1,7 @@
 /** Keeps retention and compaction from deleting a job earlier because it moved to a retry or dead-letter topic. */
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Cluster } from '../cluster.ts';
+import { type Cluster, yieldInBroker } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { createTopic } from '../topics.ts';
 
@@ -27,7 +27,8 @@ export async function jobRetention(
   sources: readonly string[],
 ): Promise<Record<string, string>> {
   const configs: Record<string, string> = { 'cleanup.policy': 'delete' };
-  const limits = (await Promise.all(sources.map((source) => limitsOf(cluster, source)))).flat();
+  const limits = [];
+  for (const source of sources) limits.push(...(await limitsOf(cluster, source)));
   if (!limits.some(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG)) return configs;
   // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
   // sources inherit from the broker are compared too.
@@ -47,6 +48,7 @@ export async function jobRetention(
 }
 
 async function limitsOf(cluster: Cluster, name: string) {
+  await yieldInBroker(cluster);
   try {
     return await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
   } catch (failure) {

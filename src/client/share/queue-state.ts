@@ -79,14 +79,11 @@ export interface QueueState extends QueueCounts {
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/**
- * Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group.
- * @param count counts the dead letters, which takes megabytes of memory
- */
-export async function describeQueue(cluster: Cluster, groupId: string, count = countDeadLetters): Promise<QueueState> {
+/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
+export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
-  const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId, count)]);
+  const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
   const retries = await retryLogOf(cluster, groupId, stored).catch(unknown);
   const topics = new Set([...stored.map(({ topic }) => topic), retryTopicOf(groupId)]);
   const unread = retries !== null && retries.stored === undefined ? [retries.partition] : [];
@@ -101,7 +98,9 @@ export async function describeQueue(cluster: Cluster, groupId: string, count = c
     const waiting = lag === null ? null : Math.max(0, lag - (inFlight ?? 0));
     return { topic, partition, offset, waiting, inFlight, retrying: deliveries?.retrying ?? null };
   });
-  const holders = [...known.values()].flatMap((each) => each.holders);
+  const held = new Map<string, number>();
+  for (const { holders } of known.values())
+    for (const { memberId, count } of holders) held.set(memberId, (held.get(memberId) ?? 0) + count);
   const often = offsets.flatMap(({ topic, partition }) =>
     (known.get(partitionName({ topic, partition }))?.mostDelivered ?? []).map(
       ({ offset, deliveryCount, isAcquired, dueMs }): RetryingMessage => ({
@@ -128,7 +127,7 @@ export async function describeQueue(cluster: Cluster, groupId: string, count = c
         member,
         clientId,
         host,
-        inFlight: totalOf(holders.filter(({ memberId }) => memberId === member).map(({ count }) => count)) ?? 0,
+        inFlight: held.get(member) ?? 0,
       })),
     partitions,
     deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MAX_LISTED),
@@ -170,7 +169,7 @@ function unknown(failure: unknown): null {
   return null;
 }
 
-async function settingsOf(cluster: Cluster, name: string, count: typeof countDeadLetters) {
+async function settingsOf(cluster: Cluster, name: string) {
   const keys = [CONFIG_OF.lockMs, CONFIG_OF.deadLetterTopic, ...RETRY_POLICY_KEYS];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name }, { keys }).catch(unknown);
   const [lockMs, topic] = keys.map((key) => configs?.find((config) => config.name === key)?.value);
@@ -178,7 +177,7 @@ async function settingsOf(cluster: Cluster, name: string, count: typeof countDea
     attempts: configs && retryPolicyOf(configs).attempts,
     lockMs: lockMs ? Number(lockMs) : null,
     deadLetterTopic: topic || null,
-    deadLetters: topic ? await count(cluster, name).catch(unknown) : null,
+    deadLetters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
   };
 }
 

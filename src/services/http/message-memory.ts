@@ -22,6 +22,8 @@ const OWN_BYTES = 32 * 1024;
 const MAX_CONCURRENT_UNPACKING = 8;
 /** How often a stream checks whether the memory that it waits for is free. */
 const POLL_MS = 250;
+/** A character of a string takes up to two bytes, and six more as JSON. */
+const CHARACTER_BYTES = 8;
 
 /** What an `acknowledge` or `extend` of one receipt holds until its response is sent: promises, an error and JSON. */
 export const ACKNOWLEDGEMENT_BYTES = 2048;
@@ -40,11 +42,16 @@ export class NoMemory extends KafkaError {
   }
 }
 
-/** The memory of a message together with its JSON, in which a control character takes six bytes. */
-export function sentBytes(message: ConsumedMessage): number {
+/**
+ * The memory of a message together with its JSON, in which a control character takes six bytes. That includes the
+ * properties in `before`, which are sent with it. A writer can forge those and the topic.
+ */
+export function sentBytes(message: ConsumedMessage & { readonly before?: object }): number {
+  let characters = message.topic.length;
+  if (message.before !== undefined) for (const each of Object.values(message.before)) characters += `${each}`.length;
   let controls = controlsIn(message.key) + controlsIn(message.value);
   for (const { key, value } of message.headers) controls += key.length + controlsIn(value);
-  return keptBytes(message) + messageBytes(message) + 5 * controls;
+  return keptBytes(message) + messageBytes(message) + 5 * controls + CHARACTER_BYTES * characters;
 }
 
 function controlsIn(bytes: Buffer | null): number {

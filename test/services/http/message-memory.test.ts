@@ -3,15 +3,18 @@ import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import * as configs from '../../../src/client/configs.ts';
 import { keptBytes } from '../../../src/client/messages.ts';
 import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
 import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
+import { jobRetention } from '../../../src/client/share/job-retention.ts';
 import { Lock } from '../../../src/client/share/lock.ts';
 import { Receivers } from '../../../src/client/share/receivers.ts';
+import { alterShareOffsets } from '../../../src/client/share/share-offsets.ts';
 import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
-import { inTurn, type UnpackingTurn } from '../../../src/common/records/unpacker.ts';
+import { inTurn, Unpacker, type UnpackingTurn } from '../../../src/common/records/unpacker.ts';
 import { MessageMemory, MessagePools } from '../../../src/services/http/message-memory.ts';
 import { Receipts } from '../../../src/services/http/queues/receipts.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
@@ -289,6 +292,84 @@ test("a dead letter's topic and error count toward the memory of its page", asyn
   const { status, body } = await http.call('GET', '/queues/t/dead-letters?limit=1000');
   expect(status).toBe(200);
   expect(JSON.stringify(body).length).toBeLessThan(16 * 1024 ** 2);
+});
+
+/** Writes 20 letters without a copy, which name a missing record in each partition of the queue's topic. */
+async function withBareLetters() {
+  const http = await holding([]);
+  await http.call('POST', '/topics', { name: 'wide', partitions: 20 });
+  await http.call('POST', '/queues/t/settings', { deadLetterTopic: 'dlq.t' });
+  const client = http.broker.localClient({});
+  onTestFinished(() => client.close());
+  const origins = Array.from({ length: 20 }, (_, partition) => ({ topic: 'wide', partition, offset: 0 }));
+  await alterShareOffsets(client.cluster, 't', origins);
+  const letters = origins.map((origin) => ({
+    partition: 0,
+    headers: Object.entries({ group: 't', ...origin }).map(([key, value]) => ({
+      key: `__dlq.errors.${key}`,
+      value: `${value}`,
+    })),
+  }));
+  await client.produce('dlq.t', letters);
+  return client.cluster;
+}
+
+/** Returns a function that gives the most calls that were made in one event loop turn. */
+function busiestTurn(spied: { mock: { calls: unknown[] } }): () => number {
+  let [most, before] = [0, 0];
+  const note = (): number => {
+    most = Math.max(most, spied.mock.calls.length - before);
+    before = spied.mock.calls.length;
+    return most;
+  };
+  const watch = (): void => {
+    note();
+    timer = setImmediate(watch);
+  };
+  let timer = setImmediate(watch);
+  onTestFinished(() => clearImmediate(timer));
+  return note;
+}
+
+test('looking up the originals of dead letters yields to the event loop', async () => {
+  const cluster = await withBareLetters();
+  const metadata = vi.spyOn(cluster, 'metadata');
+  const busiest = busiestTurn(metadata);
+  expect((await listDeadLetters(cluster, 't', {})).length).toBe(20);
+  expect(metadata.mock.calls.length).toBeGreaterThanOrEqual(20);
+  expect(busiest()).toBeLessThan(10);
+});
+
+test("looking up the retention of a queue's topics yields to the event loop", async () => {
+  const cluster = await withBareLetters();
+  const busiest = busiestTurn(vi.spyOn(configs, 'describeConfigs'));
+  await jobRetention(cluster, 'new', Array(20).fill('wide'));
+  expect(busiest()).toBeLessThan(10);
+});
+
+test('a page of dead letters ends when looking up their originals takes long', async () => {
+  const cluster = await withBareLetters();
+  const metadata = vi.spyOn(cluster, 'metadata');
+  const { clock } = cluster.ports;
+  const monotonic = clock.monotonic.bind(clock);
+  const lookups = () => metadata.mock.calls.filter(([topics]) => topics?.includes('wide')).length;
+  vi.spyOn(clock, 'monotonic').mockImplementation(() => monotonic() + (lookups() >= 5 ? 5000 : 0));
+  const { letters, next } = await deadLetterPage(cluster, 't', {});
+  expect(letters.length).toBeLessThanOrEqual(5);
+  expect(next).toBe(letters.at(-1)!.id);
+  expect(await listDeadLetters(cluster, 't', {})).toHaveLength(20);
+});
+
+test('a very large fetch response is freed as soon as its messages have been copied', async () => {
+  const http = await holding([]);
+  await http.call('POST', '/topics', { name: 'big', configs: { 'max.message.bytes': '10000000' } });
+  const records = buildBatch(Array(90).fill({ timestamp: Date.now(), key: null, value: Buffer.from(LARGE) }));
+  const topicData = [{ name: 'big', partitionData: [{ index: 0, records }] }];
+  await (await http.connect()).request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+  const unpack = vi.spyOn(Unpacker.prototype, 'uncompressed');
+  const { body } = await http.call('GET', '/consume?topic=big&partition=0&offset=0&max=1');
+  expect(body.messages.map(({ value }: { value: string }) => value === LARGE)).toEqual([true]);
+  expect(unpack.mock.calls[0]![0].length).toBe(0);
 });
 
 test("one read of a queue's retry or dead-letter topic decodes about 8,000 headers", async () => {

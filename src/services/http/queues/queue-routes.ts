@@ -2,13 +2,12 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ConsumedMessage } from '../../../client/messages.ts';
-import { countDeadLetters, deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
+import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
-import { KeyedMutex } from '../../../common/async/mutex.ts';
+import { Lines } from '../../../common/async/lines.ts';
 import type { HttpContext } from '../context.ts';
-import { NoMemory, reserve, sentBytes } from '../message-memory.ts';
+import { NoMemory, reserve } from '../message-memory.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -47,8 +46,11 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     if (!context.admitted(request).grow(bytes)) throw new NoMemory();
     return bytes;
   };
-  /** A client counts the dead letters of one queue at a time. Reserving memory instead would fail a busy console. */
-  const counts = new KeyedMutex();
+  /**
+   * A client describes one queue at a time, because that holds the state of all its partitions and counts its dead
+   * letters. Reserving memory instead would fail a busy console.
+   */
+  const descriptions = new Lines();
 
   app.get<QueueRoute>(
     '/queues/:queue',
@@ -59,11 +61,13 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       params: queueParams,
       response: { 200: { description: 'The queue', ...queueDetails } },
     }),
-    (request): Promise<FromSchema<typeof queueDetails>> => {
-      const described = describeQueue(context.clientOf(request).cluster, request.params.queue, (...queue) =>
-        counts.run(context.poolClientOf(request), () => countDeadLetters(...queue)),
+    (request, reply): Promise<FromSchema<typeof queueDetails>> => {
+      const described = descriptions.run(
+        context.poolClientOf(request),
+        abortSignalOf(reply.raw, context.stopping),
+        () => describeQueue(context.clientOf(request).cluster, request.params.queue),
       );
-      // A disconnect does not end the wait for `counts`.
+      // A disconnect does not end a running description at once.
       context.admitted(request).keepFor(described);
       return described;
     },
@@ -103,16 +107,13 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       const page = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
       const memory = context.admitted(request);
       memory.shrink(reservedBytes);
-      const errors = new Map(page.letters.map(({ message, error }) => [message, error ?? '']));
-      // These two texts come from headers that any writer can forge. A character takes up to six as JSON, and two itself.
-      const bytesOf = (message: ConsumedMessage) =>
-        sentBytes(message) + 8 * (message.topic.length + errors.get(message)!.length);
-      const letters = page.letters.slice(0, reserve([...errors.keys()], memory, bytesOf).length);
+      const letters = page.letters.map(({ message, ...before }) => ({ ...message, before }));
+      letters.length = reserve(letters, memory).length;
       if (letters.length === 0 && page.letters.length > 0) throw new NoMemory();
-      const next = letters.length < page.letters.length ? letters.at(-1)!.id : page.next;
+      const next = letters.length < page.letters.length ? letters.at(-1)!.before.id : page.next;
       const body = await listAsJson(
         letters,
-        ({ message, ...before }) => converted(messageText, { before, message, format }, executor),
+        ({ before, ...message }) => converted(messageText, { before, message, format }, executor),
         context.scheduler,
         { before: `{"next":${JSON.stringify(next)},"deadLetters":`, after: '}' },
       );
