@@ -41,6 +41,8 @@ const SHORT_STEPS = [
 const STEPS_PER_ROUND = 10;
 /** This timeout only serves to detect a stuck cluster. Recovery normally takes seconds. */
 const STALL_TIMEOUT_MS = 180_000;
+/** What a resend by librdkafka's idempotent producer causes on Apache Kafka (FINDINGS.md). Samsa must prevent it. */
+const KNOWN_ON_KAFKA = /^(moved write|duplicate|duplicate copy|reordering): librdkafka-produce\./;
 
 const { values: options } = parseArgs({
   options: {
@@ -291,7 +293,10 @@ async function checkRound(prefix, input, output) {
   const { transactions, reads, commits } = clients.events(input);
   const finalReads = [...originals, ...copies];
   const copiedPartitions = originals.map(({ partition }) => partition);
-  const anomalies = faultsOf({ transactions, reads, finalReads, copiedPartitions });
+  const found = faultsOf({ transactions, reads, finalReads, copiedPartitions });
+  const known = options.kind === 'kafka' ? found.filter((each) => KNOWN_ON_KAFKA.test(each)) : [];
+  if (known.length > 0) log(`known on Apache Kafka: ${describe(known)}`);
+  const anomalies = found.filter((each) => !known.includes(each));
   for (const { group, partition, offset } of commits) {
     const stored = (await eventually(() => clients.committedOffsets(group))).get(partition);
     if (stored !== offset) anomalies.push(`lost offset commit: ${group} committed ${offset}, and has ${stored}`);
