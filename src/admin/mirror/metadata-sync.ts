@@ -70,6 +70,8 @@ export interface MetadataSyncOptions {
   readonly localTopicNames: () => string[];
   readonly localGroupConfigs: () => Iterable<readonly [group: string, configs: ReadonlyMap<string, string>]>;
   readonly localSchemasTopic: string;
+  /** `http.consume.max.record.bytes`. One larger record would fail all requests to this cluster's registry. */
+  readonly readableRecordBytes: number;
   /** The destination's cluster-wide broker configs when the sync starts, which include the mirror's ledger. */
   readonly localConfigs: ReadonlyMap<string, string>;
 }
@@ -386,7 +388,7 @@ export class MetadataSync {
         // Without a ledger, the copied subjects are unknown. They are then protected like this cluster's own.
         isCopy: (identity: string) => ledger.hasSchema(identity),
         copiesMode: false,
-        maxRecordBytes: batchBytes - BATCH_OVERHEAD_BYTES,
+        maxRecordBytes: Math.min(batchBytes, this.#options.readableRecordBytes) - BATCH_OVERHEAD_BYTES,
       };
       const ports: SchemaSyncPorts = {
         readSource: () => readSchemas(source, topic),

@@ -108,6 +108,7 @@ export class MirrorCoordinator {
         }
       },
       localSchemasTopic: config.schemaRegistryTopic,
+      readableRecordBytes: config.httpConsumeMaxRecordBytes,
       localConfigs: metadata.image().configs(ConfigResourceType.BROKER, ''),
     });
     return { definition, cluster, sync };
