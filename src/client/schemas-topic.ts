@@ -33,16 +33,30 @@ export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): Schem
 /** Every broker holds the registry in memory, and whoever may register schemas can also produce to its topic. */
 export const MAX_REGISTRY_BYTES = 128 * 1024 ** 2;
 export const MAX_REFERENCES = 1000;
-export const MAX_REFERRING_CONTEXT_CHARS = 255;
+const MAX_REFERRING_CONTEXT_CHARS = 255;
+/** Metadata and rules are merged, sorted and digested in one step. */
+const MAX_MEMBERS = 10_000;
 
 /**
- * Whether a schema's references are too large to resolve. Each one repeats the subject's context, so a small record
- * could otherwise take gigabytes. The registry refuses such a schema, and readers skip it.
+ * Describes the limit that the value of a SCHEMA or CONFIG record exceeds, if any. The registry refuses to write such a
+ * record and skips it when reading, and copies leave it out.
  * @param subject a name such as `orders`, or `:.context:orders`
  */
-export function exceedsReferenceLimits(subject: string, { length }: readonly unknown[]): boolean {
+export function excessOfRecord(subject: string, value: object): string | undefined {
+  const references = 'references' in value && Array.isArray(value.references) ? value.references : [];
+  // Each reference repeats the subject's context, so a small record could otherwise take gigabytes.
   const context = /^:(\.[^:]*)/.exec(subject)?.[1] ?? '';
-  return length > (context.length > MAX_REFERRING_CONTEXT_CHARS ? 0 : MAX_REFERENCES);
+  if (references.length > (context.length > MAX_REFERRING_CONTEXT_CHARS ? 0 : MAX_REFERENCES))
+    return `it can have at most ${MAX_REFERENCES} references, and none in a context whose name has over ${MAX_REFERRING_CONTEXT_CHARS} characters`;
+  const members: unknown[] = [value];
+  for (const each of members) {
+    if (typeof each !== 'object' || each === null || each === references) continue;
+    for (const member of Object.values(each)) {
+      if (member !== undefined && members.push(member) > MAX_MEMBERS)
+        return `its metadata, rules and settings can have at most ${MAX_MEMBERS} JSON properties and list items`;
+    }
+  }
+  return undefined;
 }
 
 const MAX_REPLICAS = 3;

@@ -38,6 +38,7 @@ test.each([
   ['padding', record({ keytype: 'NOOP', n: 1 }, { x: 'x' })],
   ['an unknown type', record({ keytype: 'OTHER', subject: 'a' }, {})],
   ['an ID that no message can have', schema('a', 2 ** 31)],
+  ['too many settings', record({ keytype: 'CONFIG', subject: 'a' }, { x: Array(10_000).fill(0) })],
   ['two subjects', record({ keytype: 'DELETE_SUBJECT', subject: 'a' }, { subject: 'own', version: 1 })],
 ])('a record with %s is skipped and reported', (_, hostile) => {
   expect(select([hostile], [])).toMatchObject({ records: [], notCopied: [expect.stringContaining('1 malformed')] });
@@ -270,9 +271,25 @@ test('a restore leaves out a schema that the registry could not read, and a dry 
 
 test('a mirror leaves out a schema that exceeds a batch once its deletion is folded in', async () => {
   const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
-  const growing = { key: schema('a', 2).key, value: `{"id":2,"schema":"","n":[${Array(60_000).fill('1e20')}]}` };
+  const growing = {
+    key: schema('a', 2).key,
+    value: `{"id":2,"schema":"${'a'.repeat(950_000)}","n":[${Array(9000).fill('1e20')}]}`,
+  };
   const deletion = record({ keytype: 'DELETE_SUBJECT', subject: 'a' }, { subject: 'a', version: 1 });
   await addSchemas(old.cluster, () => [OWN, growing, deletion]);
+  await fresh.json('mirror', 'start', 'old', '--from', old.broker.bootstrapServers);
+  const keys = async () => (await readSchemas(fresh.cluster)).map(({ key }) => key);
+  await eventually(async () => expect(await keys()).toContain(OWN.key));
+  expect(await keys()).toEqual([highest(null).key, OWN.key]);
+});
+
+test('a mirror leaves out a schema that the registry could not read', async () => {
+  const old = await startNode({ topics: { orders: 1 } });
+  const fresh = await startNode({ configs: { 'http.consume.max.record.bytes': '100000' } });
+  await addSchemas(old.cluster, () => [
+    { key: schema('a', 2).key, value: `{"id":2,"schema":"${'a'.repeat(100_000)}"}` },
+    OWN,
+  ]);
   await fresh.json('mirror', 'start', 'old', '--from', old.broker.bootstrapServers);
   const keys = async () => (await readSchemas(fresh.cluster)).map(({ key }) => key);
   await eventually(async () => expect(await keys()).toContain(OWN.key));

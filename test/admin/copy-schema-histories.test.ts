@@ -142,8 +142,8 @@ async function run(seed: number): Promise<number> {
       try {
         const { state } = registry;
         const { records } = version
-          ? deleteVersion(state, subject, version, isPermanent)
-          : deleteSubject(state, subject, isPermanent);
+          ? runToEnd(deleteVersion(state, subject, version, isPermanent))
+          : runToEnd(deleteSubject(state, subject, isPermanent));
         registry.append(records);
       } catch (failure) {
         if (!(failure instanceof RegistryError)) throw failure;

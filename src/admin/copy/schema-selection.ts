@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { guidOf, readSchemaContent } from '../../client/schema-content.ts';
 import {
-  exceedsReferenceLimits,
+  excessOfRecord,
   HIGHEST_IDS_KEY,
   highestIdsRecord,
   MAX_ID,
@@ -540,7 +540,7 @@ function entryOf(record: SchemaRecord): Entry[] {
     const declared = key.keytype === 'CONTEXT' && typeof key.context === 'string' ? key.context : undefined;
     const context = declared ?? contextOf(typeof key.subject === 'string' ? key.subject : '');
     const references: unknown[] = Array.isArray(value.references) ? value.references : [];
-    if (exceedsReferenceLimits(subject ?? '', references)) return [];
+    if (key.keytype !== 'NOOP' && excessOfRecord(subject ?? '', value) !== undefined) return [];
     // Like the registry, skip a value that is nested too deeply to be serialized.
     JSON.stringify(value);
     const type = key.keytype;

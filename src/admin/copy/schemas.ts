@@ -10,7 +10,7 @@ import { existing, listOffsets } from '../../client/offsets.ts';
 import {
   appendAt,
   createSchemasTopic,
-  exceedsReferenceLimits,
+  excessOfRecord,
   MAX_REGISTRY_BYTES,
   readFrom,
   type SchemaRecord,
@@ -143,7 +143,7 @@ export class SchemaCollector {
     const subject = typeof fields.subject === 'string' ? fields.subject : '';
     const contextBytes = textBytes(Buffer.from(/^:\.[^:]*/.exec(subject)?.[0] ?? ''));
     const { references, alias } = value?.length ? fieldsOf(value.toString()) : { references: [], alias: undefined };
-    const kept = Array.isArray(references) && !exceedsReferenceLimits(subject, references) ? references : [];
+    const kept = Array.isArray(references) && !excessOfRecord(subject, { references }) ? references : [];
     spent.nameBytes += textBytes(key) + nameBytes(alias);
     // A reference without a context repeats that of the subject.
     for (const each of kept) spent.nameBytes += Math.max(contextBytes, nameBytes(Object(each).subject));

@@ -3,15 +3,24 @@
  * version must be soft-deleted before it can be deleted permanently.
  */
 import { RegistryError } from './errors.ts';
-import { checkUnreferenced, LATEST, permanentDeletion, versionOf, versionsOf } from './queries.ts';
+import {
+  checkUnreferenced,
+  filtered,
+  LATEST,
+  permanentDeletion,
+  type Scan,
+  tombstones,
+  versionOf,
+  versionsOf,
+} from './queries.ts';
 import { checkWritable } from './settings.ts';
 import { contextKey, type StoreRecord, schemaRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
-import { qualified } from './subjects.ts';
+import { qualified, scopeMatcher } from './subjects.ts';
 
 /** Deletes a subject and returns the deleted version numbers. */
-export function deleteSubject(state: RegistryState, subject: string, isPermanent: boolean): Decision<number[]> {
+export function* deleteSubject(state: RegistryState, subject: string, isPermanent: boolean): Scan<Decision<number[]>> {
   const all = versionsOf(state, subject, true);
   const live = state.versions(subject);
   if (!isPermanent && live.length === 0) {
@@ -28,7 +37,7 @@ export function deleteSubject(state: RegistryState, subject: string, isPermanent
   }
   checkWritable(state, subject);
   const deleting = isPermanent ? all : live;
-  checkUnreferenced(state, deleting, isPermanent);
+  yield* checkUnreferenced(state, deleting, isPermanent);
   // Compaction keeps only the latest DELETE_SUBJECT record for a subject, so this record must also cover the versions
   // that were deleted earlier.
   const records = isPermanent
@@ -37,12 +46,12 @@ export function deleteSubject(state: RegistryState, subject: string, isPermanent
   return { records, result: deleting.map(({ version }) => version) };
 }
 
-export function deleteVersion(
+export function* deleteVersion(
   state: RegistryState,
   subject: string,
   number: number,
   isPermanent: boolean,
-): Decision<number> {
+): Scan<Decision<number>> {
   const stored = versionOf(state, subject, number, isPermanent || number !== LATEST);
   const name = `Subject '${subject}' Version ${stored.version}`;
   if (!isPermanent && stored.deleted) {
@@ -58,25 +67,25 @@ export function deleteVersion(
     );
   }
   checkWritable(state, subject);
-  checkUnreferenced(state, [stored], isPermanent);
+  yield* checkUnreferenced(state, [stored], isPermanent);
   if (!isPermanent) return { records: [schemaRecord({ ...stored, deleted: true })], result: stored.version };
   const settings = state.versions(subject, true).length === 1 ? settingsDeletion(state, subject) : [];
   return { records: [...permanentDeletion(state, [stored]), ...settings], result: stored.version };
 }
 
-export function deleteContext(state: RegistryState, context: string): Decision<undefined> {
-  if (state.subjectsIn(qualified('', context)).length > 0) {
+export function* deleteContext(state: RegistryState, context: string): Scan<Decision<undefined>> {
+  if ((yield* filtered(state.subjects(), scopeMatcher(qualified('', context)), 1)).length > 0) {
     throw new RegistryError(
       'CONTEXT_NOT_EMPTY',
       `The context '${context}' still has subjects; delete them permanently first`,
     );
   }
-  return { records: state.contexts.has(context) ? state.tombstones(contextKey(context)) : [], result: undefined };
+  return { records: tombstones(state, state.contexts.has(context) ? [context] : [], contextKey), result: undefined };
 }
 
 function settingsDeletion(state: RegistryState, subject: string): StoreRecord[] {
-  return [
-    ...(state.configs.has(subject) ? state.tombstones(subjectKey('CONFIG', subject)) : []),
-    ...(state.modes.has(subject) ? state.tombstones(subjectKey('MODE', subject)) : []),
-  ];
+  const types = (['CONFIG', 'MODE'] as const).filter((type) =>
+    (type === 'MODE' ? state.modes : state.configs).has(subject),
+  );
+  return tombstones(state, types, (type) => subjectKey(type, subject));
 }

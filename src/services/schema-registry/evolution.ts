@@ -1,15 +1,18 @@
 /** Checks a new schema against earlier versions, according to the subject's compatibility level. */
 
 import type { SchemaContent } from '../../client/schema-content.ts';
+import type { Slices } from '../../common/async/scheduler.ts';
 import { type GivenSchema, type SchemaParser, sourceOf } from './parser.ts';
+import { filtered, newestFirst } from './queries.ts';
 import { configIn } from './settings.ts';
 import type { SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
-import { compareSchemas, findFields, type SchemaSource } from './tasks.ts';
+import { checkReserved, compareSchemas, type SchemaSource } from './tasks.ts';
 
 export interface Candidate extends SchemaContent {
   readonly subject: string;
   readonly parsed: GivenSchema;
+  readonly slices: Slices;
 }
 
 const MAX_MESSAGES = 20;
@@ -34,8 +37,12 @@ export async function incompatibilities(
   if (level === 'NONE') return [];
   const groupOf = ({ metadata }: SchemaContent): unknown =>
     typeof compatibilityGroup === 'string' ? metadata?.properties?.[compatibilityGroup] : undefined;
-  const related = earlier.filter((each) => groupOf(each) === groupOf(candidate));
-  for (const old of related.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()) {
+  const { slices } = candidate;
+  const isRelated = (each: SchemaVersion): boolean => groupOf(each) === groupOf(candidate);
+  for (const old of await slices.run(
+    filtered(newestFirst(earlier), isRelated, level.endsWith('_TRANSITIVE') ? Infinity : 1),
+  )) {
+    if (slices.isOver) await slices.pause();
     const messages =
       old.schemaType === candidate.schemaType
         ? await messagesOf(parser, level, candidate.parsed.source, sourceOf(state, old))
@@ -56,11 +63,11 @@ async function reservationProblems(
   candidate: Candidate,
   previous: SchemaVersion | undefined,
 ): Promise<string[]> {
-  const reservedIn = (schema: SchemaContent | undefined): string[] =>
-    (schema?.metadata?.properties?.['confluent:reserved'] ?? '').split(',').flatMap((name) => name.trim() || []);
-  const reserved = new Set(reservedIn(candidate));
-  const removed = reservedIn(previous).filter((name) => !reserved.has(name));
-  const used = await parser.run(findFields, { source: candidate.parsed.source, names: [...reserved] });
+  const [now = '', before = ''] = [candidate, previous].map(
+    (each) => each?.metadata?.properties?.['confluent:reserved'],
+  );
+  const input = { source: candidate.parsed.source, now, before, maxNames: MAX_MESSAGES };
+  const { removed, used } = await parser.run(checkReserved, input);
   return [
     ...removed.map((name) => `The old schema reserves the field ${name} in its metadata, and the new schema does not.`),
     ...used.map((name) => `The new schema has a field named ${name}, but its metadata reserves that name.`),

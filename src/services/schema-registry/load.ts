@@ -5,5 +5,6 @@
 
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';
-export { configIn, withoutAlias } from './settings.ts';
+export { configIn } from './settings.ts';
+export { withoutAlias } from './store/state.ts';
 export { decodeMessages, SchemaValues } from './values.ts';

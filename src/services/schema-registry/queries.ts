@@ -1,9 +1,29 @@
 /** Version lookups that throw the same not-found errors as Confluent's registry. */
 import { highestIdsRecord } from '../../client/schemas-topic.ts';
+import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { DEFAULT_CONTEXT, qualified, splitSubject } from './subjects.ts';
+
+/** Work that grows with the registry. It yields after each item, and is run in time slices. */
+export type Scan<T> = Generator<undefined, T>;
+
+/** A change is one batch, which is built in one step. Its keys may take this much, counting 64 bytes more for each. */
+const MAX_CHANGE_BYTES = 4 * 1024 * 1024;
+
+export function* filtered<T>(items: Iterable<T>, matches: (item: T) => boolean, maxItems = Infinity): Scan<T[]> {
+  const found: T[] = [];
+  for (const item of items) {
+    if (matches(item) && found.push(item) >= maxItems) break;
+    yield;
+  }
+  return found;
+}
+
+export function* newestFirst<T>(versions: readonly T[]): Generator<T> {
+  for (let at = versions.length - 1; at >= 0; at--) yield versions[at]!;
+}
 
 /** Sentinel for the latest version. */
 export const LATEST = -1;
@@ -20,7 +40,7 @@ export function subjectNotFound(subject: string): RegistryError {
 }
 
 /** A subject's versions, oldest first. Throws SUBJECT_NOT_FOUND if there are none. */
-export function versionsOf(state: RegistryState, subject: string, withDeleted: boolean): SchemaVersion[] {
+export function versionsOf(state: RegistryState, subject: string, withDeleted: boolean): readonly SchemaVersion[] {
   const versions = state.versions(subject, withDeleted);
   if (versions.length === 0) throw subjectNotFound(subject);
   return versions;
@@ -45,12 +65,12 @@ export function inAllContexts(state: RegistryState, subject: string): string[] {
  * @param subject selects the context to search. For an unqualified subject, other contexts are searched too, because
  * deserializers expect this.
  */
-export function versionsWithId(state: RegistryState, id: number, subject = ''): SchemaVersion[] {
+export function versionsWithId(state: RegistryState, id: number, subject = ''): readonly SchemaVersion[] {
   return state.withId(contextOfId(state, id, subject), id);
 }
 
 /** Returns the context in which `versionsWithId` finds the ID. */
-export function contextOfId(state: RegistryState, id: number, subject: string): string {
+function contextOfId(state: RegistryState, id: number, subject: string): string {
   const { context, name } = splitSubject(subject);
   if (context !== DEFAULT_CONTEXT || name === '') return context;
   const subjects = state.withIdAndName(id, name).map((each) => each.subject);
@@ -58,13 +78,14 @@ export function contextOfId(state: RegistryState, id: number, subject: string): 
 }
 
 /** Throws REFERENCE_EXISTS if any of `versions` is referenced by a schema version that is not in that list. */
-export function checkUnreferenced(
+export function* checkUnreferenced(
   state: RegistryState,
   versions: readonly SchemaVersion[],
   isPermanent: boolean,
-): void {
+): Scan<void> {
   const deleting = new Set(versions);
   for (const each of versions) {
+    yield;
     const referrer = state.referrersOf(each).find((other) => !deleting.has(other) && (isPermanent || !other.deleted));
     if (referrer === undefined) continue;
     const why = `version ${referrer.version} of ${referrer.subject} refers to version ${each.version} of ${each.subject}`;
@@ -75,5 +96,22 @@ export function checkUnreferenced(
 /** Returns the records that permanently delete the versions and prevent their IDs from being reused. */
 export function permanentDeletion(state: RegistryState, versions: readonly SchemaVersion[]): StoreRecord[] {
   if (versions.length === 0) return [];
-  return [highestIdsRecord(state.highestIds), ...versions.flatMap((each) => state.tombstones(schemaKey(each)))];
+  const checkSize = sizeChecker();
+  for (const context of state.highestIds.keys()) checkSize(context);
+  return [highestIdsRecord(state.highestIds), ...tombstones(state, versions, schemaKey)];
+}
+
+export function tombstones<T>(state: RegistryState, items: readonly T[], keyOf: (item: T) => string): StoreRecord[] {
+  const checkSize = sizeChecker();
+  return items.flatMap((item) => state.spellingsOf(keyOf(item)).map((key) => ({ key: checkSize(key), value: null })));
+}
+
+function sizeChecker(): (key: string) => string {
+  let bytes = 0;
+  return (key) => {
+    bytes += OBJECT_BYTES + key.length;
+    if (bytes <= MAX_CHANGE_BYTES) return key;
+    const why = `The deletion needs over ${MAX_CHANGE_BYTES} bytes of records; delete fewer versions or modes at a time`;
+    throw new RegistryError('OPERATION_NOT_PERMITTED', why);
+  };
 }

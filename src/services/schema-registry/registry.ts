@@ -2,23 +2,18 @@
 import { createHash } from 'node:crypto';
 import type { Cluster } from '../../client/cluster.ts';
 import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schema-content.ts';
-import {
-  exceedsReferenceLimits,
-  MAX_ID,
-  MAX_REFERENCES,
-  MAX_REFERRING_CONTEXT_CHARS,
-} from '../../client/schemas-topic.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import { excessOfRecord, MAX_ID } from '../../client/schemas-topic.ts';
+import type { Scheduler, Slices } from '../../common/async/scheduler.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, versionIn, withVersion } from './contracts.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { type Candidate, incompatibilities } from './evolution.ts';
 import { type Identities, SchemaParser } from './parser.ts';
-import { inAllContexts, LATEST, subjectNotFound, versionOf } from './queries.ts';
-import { checkWritable, configIn, modeIn, withoutAlias } from './settings.ts';
+import { filtered, inAllContexts, LATEST, newestFirst, subjectNotFound, tombstones, versionOf } from './queries.ts';
+import { checkWritable, configIn, modeIn } from './settings.ts';
 import { contextRecord, type SchemaVersion, schemaKey, schemaRecord, sortedJson } from './store/records.ts';
-import { type RegistryState, referredSubject } from './store/state.ts';
+import { type RegistryState, referredSubject, withoutAlias } from './store/state.ts';
 import { type Decision, SchemaStore } from './store/store.ts';
 import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 
@@ -42,6 +37,8 @@ export interface SchemaRequest extends SchemaContent {
   /** Skips the compatibility check. */
   readonly force: boolean;
   readonly normalize: boolean;
+  /** The time slices for the request's scans. They may throw to abandon it. */
+  readonly slices?: Slices;
 }
 
 /** A request whose schema text has been converted to the form in which the registry stores it. */
@@ -57,13 +54,13 @@ export class SchemaRegistry {
   readonly store: SchemaStore;
   /** The size limit for keys and values that are encoded or decoded. */
   readonly maxValueBytes: number;
-  readonly #scheduler: Scheduler;
+  readonly scheduler: Scheduler;
   readonly #sandbox: Sandbox;
   readonly #identities: Identities = new WeakMap();
 
   constructor(topic: string, scheduler: Scheduler, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
     this.maxValueBytes = maxValueBytes;
-    this.#scheduler = scheduler;
+    this.scheduler = scheduler;
     this.#sandbox = sandbox;
     this.store = new SchemaStore(topic, scheduler);
   }
@@ -98,8 +95,9 @@ export class SchemaRegistry {
   /** Finds the subject version that has this schema. An unqualified subject is also looked up in the other contexts. */
   async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
     const subject = withoutAlias(state, request.subject);
-    const existing = inAllContexts(state, subject).filter((each) => state.versions(each, withDeleted).length > 0);
-    const slices = this.#scheduler.slices().begin();
+    const { slices = this.scheduler.slices() } = request;
+    const hasVersions = (each: string): boolean => state.versions(each, withDeleted).length > 0;
+    const existing = await slices.begin().run(filtered(inAllContexts(state, subject), hasVersions));
     for (const each of existing) {
       if (slices.isOver) await slices.pause();
       const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
@@ -167,11 +165,12 @@ export class SchemaRegistry {
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the ID ${id}`);
     }
     // As in Confluent's registry, a re-registered schema replaces its soft-deleted version.
-    const outdated = all.filter((each) => each.deleted && each.id === id && each.version < version);
+    const isOutdated = (each: SchemaVersion): boolean =>
+      each.deleted && each.id === id && each.version < version && state.referrersOf(each).length === 0;
     const records = [
       ...(context === DEFAULT_CONTEXT || state.contexts.has(context) ? [] : [contextRecord(context)]),
       schemaRecord(stored),
-      ...outdated.flatMap((each) => (state.referrersOf(each).length > 0 ? [] : state.tombstones(schemaKey(each)))),
+      ...tombstones(state, await given.slices.run(filtered(all, isOutdated)), schemaKey),
     ];
     return { records, result: stored };
   }
@@ -181,21 +180,24 @@ export class SchemaRegistry {
     state: RegistryState,
     prepared: Prepared,
   ): Promise<SchemaContent & Pick<SchemaVersion, 'id' | 'guid'>> {
-    const { subject, id, guid = guidOf(prepared) } = prepared;
+    const { subject, slices, id, guid = guidOf(prepared) } = prepared;
     const context = contextOf(subject);
     const isSame = (each: SchemaVersion): boolean => isSameContent(each, prepared);
+    const first = async (versions: readonly SchemaVersion[], matches: typeof isSame) =>
+      (await slices.run(filtered(versions, matches, 1)))[0];
     if (id === undefined) {
-      const withSameParts = state.versions(subject, true).filter((each) => hasSameParts(each, prepared));
       const same =
-        state.withGuid(guid).find((each) => contextOf(each.subject) === context && isSame(each)) ??
-        (await this.#find(state, prepared, withSameParts));
+        (await first(state.withGuid(guid), (each) => contextOf(each.subject) === context && isSame(each))) ??
+        (await this.#find(state, prepared, state.versions(subject, true), (each) => hasSameParts(each, prepared)));
       return same ?? { ...prepared, guid, id: nextId(state, context, guid) };
     }
     const reject = (what: string) =>
       new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
     const withId = state.withId(context, id);
-    if (!withId.every((each) => isSame(each) && (prepared.guid ?? each.guid) === each.guid)) throw reject(`id ${id}`);
-    if (guid !== guidOf(prepared) && !state.withGuid(guid).every(isSame)) throw reject(`GUID ${guid}`);
+    if (await first(withId, (each) => !isSame(each) || (prepared.guid ?? each.guid) !== each.guid))
+      throw reject(`id ${id}`);
+    if (guid !== guidOf(prepared) && (await first(state.withGuid(guid), (each) => !isSame(each))))
+      throw reject(`GUID ${guid}`);
     return withId[0] ?? { ...prepared, id, guid };
   }
 
@@ -207,22 +209,18 @@ export class SchemaRegistry {
     // A request without schema text only updates metadata or rules.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
     if (given === undefined) throw invalidSchema('it is empty');
-    if (exceedsReferenceLimits(subject, given.references)) {
-      throw invalidSchema(
-        `it can have at most ${MAX_REFERENCES} references, and none in a context whose name has over ${MAX_REFERRING_CONTEXT_CHARS} characters`,
-      );
-    }
-    const latest = new Map<string, number>();
+    const { metadata, ruleSet, slices = this.scheduler.slices() } = request;
+    const excess = excessOfRecord(subject, { references: given.references, metadata, ruleSet });
+    if (excess !== undefined) throw invalidSchema(excess);
     const references = given.references.map((each) => {
-      if (each.version !== LATEST) return each;
-      const target = referredSubject(each, subject);
-      return { ...each, version: getOrInsert(latest, target, () => state.versions(target).at(-1)?.version ?? LATEST) };
+      const latest = each.version === LATEST ? state.versions(referredSubject(each, subject)).at(-1) : undefined;
+      return { ...each, version: latest?.version ?? each.version };
     });
     if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1));
     const content = { schemaType: given.schemaType, schema: given.schema, references };
     const checks = { isNew: isNew && config.validateNewSchemas !== false, normalize };
     const parsed = await this.parser(request).given(state, subject, content, checks);
-    return { ...request, ...content, subject, normalize, parsed, schema: parsed.text };
+    return { ...request, ...content, subject, normalize, parsed, schema: parsed.text, slices: slices.begin() };
   }
 
   async #registered(state: RegistryState, prepared: Prepared): Promise<SchemaVersion | undefined> {
@@ -231,7 +229,7 @@ export class SchemaRegistry {
     if (id !== undefined) {
       const isNamed = (each: SchemaVersion): boolean =>
         each.id === id && (guid ?? each.guid) === each.guid && [undefined, LATEST, each.version].includes(version);
-      return this.#find(state, prepared, versions.filter(isNamed));
+      return this.#find(state, prepared, versions, isNamed);
     }
     const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
     const found = await this.#find(state, prepared, candidates);
@@ -250,17 +248,16 @@ export class SchemaRegistry {
     state: RegistryState,
     wanted: Prepared,
     versions: readonly SchemaVersion[],
+    isCandidate: (version: SchemaVersion) => boolean = () => true,
   ): Promise<SchemaVersion | undefined> {
-    const { normalize, parsed, references } = wanted;
-    const newestFirst = versions.toReversed();
-    const slices = this.#scheduler.slices().begin();
-    for (const each of newestFirst) {
-      if (slices.isOver) await slices.pause();
-      if (isSameContent(each, wanted)) return each;
-    }
+    const { normalize, parsed, references, slices } = wanted;
+    const isExact = (each: SchemaVersion): boolean => isSameContent(each, wanted) && isCandidate(each);
+    const [exact] = await slices.run(filtered(newestFirst(versions), isExact, 1));
+    if (exact !== undefined) return exact;
     const parser = this.parser(wanted);
-    for (const each of newestFirst) {
+    for (const each of newestFirst(versions)) {
       if (slices.isOver) await slices.pause();
+      if (!isCandidate(each)) continue;
       // Java serializers send an Avro schema with its references inlined, so a request without references may match a
       // stored version that has some.
       const mayBeResolved = references.length === 0 && each.references.length > 0;

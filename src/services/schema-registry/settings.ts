@@ -3,15 +3,14 @@
  * default context (the empty name). Unset values are inherited from the scope's context, then from the global context.
  */
 
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { JsonObject } from '../../common/collections/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
-import { checkUnreferenced, permanentDeletion, subjectNotFound } from './queries.ts';
-import { type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
+import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';
+import { type SchemaVersion, type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
-import { contextOf, GLOBAL_CONTEXT, prefixMatcher, qualified, scopeMatcher } from './subjects.ts';
+import { contextOf, GLOBAL_CONTEXT, qualified, scopeMatcher } from './subjects.ts';
 
 const LEVELS = ['NONE', ...['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [level, `${level}_TRANSITIVE`])];
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
@@ -76,21 +75,6 @@ export function modeIn(state: RegistryState, scope: string): string {
   return modes.includes('READONLY_OVERRIDE') ? 'READONLY_OVERRIDE' : (modes.at(-1) ?? 'READWRITE');
 }
 
-export function withoutAlias(state: RegistryState, subject: string): string {
-  const alias = state.configs.get(subject)?.alias;
-  return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
-}
-
-/** Returns the subject aliases that match a prefix, grouped by the subject that they point to. */
-export function aliasesBySubject(state: RegistryState, prefix: string): Map<string, string[]> {
-  const aliases = new Map<string, string[]>();
-  for (const name of [...state.configs.keys()].filter(prefixMatcher(prefix)).sort()) {
-    const subject = withoutAlias(state, name);
-    if (subject !== name) getOrInsert(aliases, subject, () => []).push(name);
-  }
-  return aliases;
-}
-
 export function checkWritable(state: RegistryState, scope: string): void {
   if (!modeIn(state, scope).startsWith('READONLY')) return;
   throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${scope || null} is in read-only mode`);
@@ -144,7 +128,8 @@ export function deleteConfig(state: RegistryState, scope: string): Decision<Json
   const isSet = state.configs.has(scope);
   if (!isSet && scope !== '') throw subjectNotFound(scope);
   checkWritable(state, scope);
-  return { records: isSet ? state.tombstones(subjectKey('CONFIG', scope)) : [], result: configOf(state, scope, false) };
+  const records = tombstones(state, isSet ? [scope] : [], (each) => subjectKey('CONFIG', each));
+  return { records, result: configOf(state, scope, false) };
 }
 
 /**
@@ -152,22 +137,25 @@ export function deleteConfig(state: RegistryState, scope: string): Decision<Json
  * permanently deletes its soft-deleted schemas.
  * @param given the new mode; undefined or null removes the mode
  */
-export function updateMode(
+export function* updateMode(
   state: RegistryState,
   scope: string,
   given: unknown,
   isForced: boolean,
-): Decision<string | undefined> {
+): Scan<Decision<string | undefined>> {
   if (given === undefined || given === null) return { records: modeDeletion(state, [scope]), result: undefined };
   const mode = typeof given === 'string' ? given.toUpperCase() : '';
   if (!MODES.includes(mode))
     throw new RegistryError('INVALID_MODE', `Invalid mode. Valid values are ${MODES.join(', ')}`);
   const beginsImport = mode === 'IMPORT' && modeIn(state, scope) !== 'IMPORT' && !isForced;
-  const versions = beginsImport ? state.subjectsIn(scope).flatMap((subject) => state.versions(subject, true)) : [];
-  if (versions.some(({ deleted }) => !deleted)) {
-    throw new RegistryError('OPERATION_NOT_PERMITTED', 'Cannot import since found existing subjects; add force=true');
+  const versions: SchemaVersion[] = [];
+  for (const subject of beginsImport ? yield* filtered(state.subjects(), scopeMatcher(scope)) : []) {
+    if (state.versions(subject).length > 0)
+      throw new RegistryError('OPERATION_NOT_PERMITTED', 'Cannot import since found existing subjects; add force=true');
+    for (const each of state.versions(subject, true)) versions.push(each);
+    yield;
   }
-  checkUnreferenced(state, versions, true);
+  yield* checkUnreferenced(state, versions, true);
   return { records: [...permanentDeletion(state, versions), subjectRecord('MODE', scope, { mode })], result: mode };
 }
 
@@ -175,13 +163,18 @@ export function updateMode(
  * Deletes the mode of a subject or context.
  * @param isRecursive for a context, whether to also delete the modes of its subjects
  */
-export function deleteMode(state: RegistryState, scope: string, isRecursive: boolean): Decision<string | undefined> {
+export function* deleteMode(
+  state: RegistryState,
+  scope: string,
+  isRecursive: boolean,
+): Scan<Decision<string | undefined>> {
   const mode = scope === '' ? modeIn(state, scope) : state.modes.get(scope);
   if (mode === undefined && !isRecursive) throw subjectNotFound(scope);
-  const scopes = isRecursive ? [...state.modes.keys()].filter(scopeMatcher(scope)) : [scope];
+  const scopes = isRecursive ? yield* filtered(state.modes.keys(), scopeMatcher(scope)) : [scope];
   return { records: modeDeletion(state, scopes), result: mode };
 }
 
 function modeDeletion(state: RegistryState, scopes: readonly string[]): StoreRecord[] {
-  return scopes.filter((each) => state.modes.has(each)).flatMap((each) => state.tombstones(subjectKey('MODE', each)));
+  const set = scopes.filter((each) => state.modes.has(each));
+  return tombstones(state, set, (each) => subjectKey('MODE', each));
 }

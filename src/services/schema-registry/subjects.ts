@@ -9,11 +9,12 @@ export const DEFAULT_CONTEXT = '.';
 export const GLOBAL_CONTEXT = '.__GLOBAL';
 export const ALL_CONTEXTS = '*';
 
-const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
-
+/** Scans call this for each subject, so it reads only the context prefix. */
 export function splitSubject(subject: string): { readonly context: string; readonly name: string } {
-  const [, context = DEFAULT_CONTEXT, name = subject] = QUALIFIED.exec(subject) ?? [];
-  return { context, name };
+  if (!subject.startsWith(':.') && !subject.startsWith(':*:')) return { context: DEFAULT_CONTEXT, name: subject };
+  const end = subject.indexOf(':', 1);
+  if (end === -1) return { context: subject.slice(1), name: '' };
+  return { context: subject.slice(1, end), name: subject.slice(end + 1) };
 }
 
 export function contextOf(subject: string): string {
@@ -22,8 +23,9 @@ export function contextOf(subject: string): string {
 
 /** The fully qualified name. An already qualified subject keeps its context; any other is placed in `context`. */
 export function qualified(subject: string, context = DEFAULT_CONTEXT): string {
-  const split = QUALIFIED.test(subject) ? splitSubject(subject) : { context, name: subject };
-  return split.context === DEFAULT_CONTEXT ? split.name : `:${split.context}:${split.name}`;
+  const { context: own, name } = splitSubject(subject);
+  const used = name === subject ? context : own;
+  return used === DEFAULT_CONTEXT ? name : `:${used}:${name}`;
 }
 
 /**

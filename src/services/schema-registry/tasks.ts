@@ -95,13 +95,22 @@ export const formatSchema = task(
   },
 );
 
-/** Returns those entries of `names` that are names of top-level fields in the schema. */
-export const findFields = task('fields', (input: { source: SchemaSource; names: readonly string[] }, cache) => {
-  const names = new Set(input.names);
-  return parsed(input.source, cache)
-    .fieldNames()
-    .filter((name) => names.has(name));
-});
+/**
+ * Takes the comma-separated names that a schema and its predecessor reserve. Returns those that are no longer reserved,
+ * and those that top-level fields use.
+ */
+export const checkReserved = task(
+  'reserved',
+  (input: { source: SchemaSource; now: string; before: string; maxNames: number }, cache) => {
+    const namesIn = (list: string): string[] => list.split(',').flatMap((name) => name.trim() || []);
+    const reserved = new Set(namesIn(input.now));
+    const removed = namesIn(input.before).filter((name) => !reserved.has(name));
+    const used = parsed(input.source, cache)
+      .fieldNames()
+      .filter((name) => reserved.has(name));
+    return { removed: removed.slice(0, input.maxNames), used: used.slice(0, input.maxNames) };
+  },
+);
 
 export const compareSchemas = task(
   'compare',

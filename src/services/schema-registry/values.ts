@@ -5,15 +5,15 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schema-content.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
-import { contextOfId, LATEST, versionOf, versionsWithId } from './queries.ts';
+import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
-import { withoutAlias } from './settings.ts';
 import type { SchemaVersion } from './store/records.ts';
-import type { RegistryState } from './store/state.ts';
+import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
 import {
@@ -68,12 +68,14 @@ const ENCODE_BATCH_VALUES = 500;
 /** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
   readonly #maxValueBytes: number;
+  readonly #scheduler: Scheduler;
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
   readonly #schemaOf: ReturnType<typeof schemaFinder>;
 
   private constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState) {
     this.#maxValueBytes = registry.maxValueBytes;
+    this.#scheduler = registry.scheduler;
     this.#parser = registry.parser(options);
     this.#state = state;
     this.#schemaOf = schemaFinder(state);
@@ -130,6 +132,8 @@ export class SchemaValues {
       } catch (failure) {
         if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
         hasFailed ||= failure.cause instanceof SandboxError;
+        // Following broken references takes time, but never waits for the sandbox.
+        await this.#scheduler.slices().pause();
       }
     }
     return { messages, hasFailed };
@@ -263,13 +267,13 @@ function schemaFinder(state: RegistryState) {
       `${id} ${subject}`,
       () =>
         state.withIdAndName(id, subject).find((each) => each.subject === subject) ??
-        state.firstWithId(contextOfId(state, id, subject), id) ??
+        versionsWithId(state, id, subject)[0] ??
         null,
     );
   const withGuid = (guid: string, subject: string) => {
     const { first, bySubject } = getOrInsert(byGuid, guid, () => {
       const all = state.withGuid(guid);
-      return { first: all[0], bySubject: new Map(all.reverse().map((each) => [each.subject, each])) };
+      return { first: all[0], bySubject: new Map(all.toReversed().map((each) => [each.subject, each])) };
     });
     return bySubject.get(subject) ?? first;
   };
@@ -304,8 +308,6 @@ export async function decodeMessages(
   const all: DecodedMessage[] = [];
   let bytes = 0;
   while (all.length < messages.length) {
-    // A batch whose schemas all have broken references takes time, but never waits for the sandbox.
-    if (all.length > 0) await new Promise<void>((resolve) => cluster.ports.clock.nextTurn(resolve));
     const batch = await values.decodeBatch(messages, all.length);
     for (const message of batch.messages) {
       all.push(message);

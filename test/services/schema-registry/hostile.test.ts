@@ -152,3 +152,36 @@ test('a list that repeats aliases beyond the size limit is refused, and can be r
   expect([status, body.message]).toEqual([422, expect.stringContaining('offset and limit')]);
   expect((await ask('GET /schemas?aliases=true&offset=300&limit=1')).body[0].aliases).toHaveLength(300);
 });
+
+test('the registry refuses to write metadata that it would skip', async () => {
+  const metadata = (prefix: string) => ({ sensitive: times(6000, (at) => `${prefix}${at}`) });
+  const refusal = { status: 422, body: { message: expect.stringContaining('at most 10000') } };
+  expect((await ask('PUT /config', { defaultMetadata: metadata('a') })).status).toBe(200);
+  expect(await ask('PUT /config', { overrideMetadata: metadata('b') })).toMatchObject(refusal);
+  expect(await register('s', { ...avro(['id']), metadata: metadata('b') })).toMatchObject(refusal);
+});
+
+test('no request sees a part of a large deletion', async () => {
+  await register('s', avro(['id']));
+  const key = (at: number) => JSON.stringify({ keytype: 'SCHEMA', subject: 's', version: at + 2 });
+  await broker.produce(
+    '_schemas',
+    times(3000, (at) => ({ key: key(at), value: '{"id":1,"schema":""}' })),
+  );
+  expect((await ask('DELETE /subjects/s')).body).toHaveLength(3001);
+  const lists = await Promise.all(times(4, async () => (await ask('GET /subjects')).body));
+  expect(lists).toEqual([[], [], [], []]);
+  await broker.produce('_schemas', [
+    { key: '{"keytype":"CLEAR_SUBJECT"}', value: '{}' },
+    { key: key(2999), value: '{"id":1,"schema":"","deleted":true}' },
+  ]);
+  expect((await ask('GET /subjects/s/versions?deleted=true')).body).toEqual([3001]);
+});
+
+test('the error for a record that is too large to read names the fix', async () => {
+  await register('a', avro(['id']));
+  const records = expandingBatch({ value: Buffer.alloc(5_000_000) }, 1);
+  const topicData = [{ name: '_schemas', partitionData: [{ index: 0, records }] }];
+  await broker.client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
+  expect((await ask('GET /subjects')).body.message).toMatch(/http.consume.max.record.bytes. Raise that limit/);
+});

@@ -1,9 +1,14 @@
-/** Tests that the work of one step is not the size of the request multiplied by the size of the registry. */
+/**
+ * Tests that the work of one step is not the size of the request multiplied by the size of the registry.
+ * compat-tests/hostile-input/registry.mjs searches for new cases.
+ */
 import { expect, test, vi } from 'vitest';
+import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { Call } from '../../../src/services/http/schema-registry/call.ts';
 import { sourceOf } from '../../../src/services/schema-registry/parser.ts';
+import { permanentDeletion } from '../../../src/services/schema-registry/queries.ts';
 import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.ts';
-import { contextRecord, schemaKey } from '../../../src/services/schema-registry/store/records.ts';
+import { contextRecord, schemaKey, subjectRecord } from '../../../src/services/schema-registry/store/records.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 
 const times = <T>(count: number, make: (at: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
@@ -12,7 +17,7 @@ const callWith = (query: object) => new Call({ query } as never, {} as never, {}
 /** A registry whose time slices are always over. */
 function setUp() {
   const state = new RegistryState();
-  const slices = { isOver: true, pause: vi.fn(async () => {}), begin: (): unknown => slices };
+  const slices = { isOver: true, pause: vi.fn(async () => {}), begin: (): unknown => slices, run: runToEnd };
   const run = async (_task: unknown, input: object) => ('kind' in input ? 'int' : { text: '"int"', identity: 'int' });
   const registry = new SchemaRegistry('_schemas', { slices: () => slices } as never, { run } as never);
   const put = (subject: string, version: number, more = {}) =>
@@ -42,9 +47,11 @@ test('a flag reads only the first value of a repeated parameter', () => {
   expect(get).not.toHaveBeenCalled();
 });
 
-test('a list parameter has at most 100 values', () => {
-  expect(callWith({ key: times(100, String) }).queries('key')).toHaveLength(100);
-  expect(() => callWith({ key: times(101, String) }).queries('key')).toThrow(/at most 100/);
+test('a page visits one item per step, and none after its end', () => {
+  const show = vi.fn((at: number) => (at % 2 === 0 ? at : undefined));
+  const page = callWith({ offset: '1', limit: '2' }).page(times(100, Number), show);
+  expect(show).not.toHaveBeenCalled();
+  expect([...page]).toEqual([undefined, undefined, 2, undefined, 4]);
 });
 
 test.each(['rev', 'confluent:version'])('metadata is not serialized for each version with its own %s', async (name) => {
@@ -57,14 +64,40 @@ test.each(['rev', 'confluent:version'])('metadata is not serialized for each ver
   expect(get.mock.calls.length).toBeLessThan(20);
 });
 
-test('the latest version of a subject is found once for all references', async () => {
-  const { state, put, lookUp } = setUp();
-  put('leaf', 7);
-  put('s', 1, { references: times(100, (at) => ({ name: `n${at}`, subject: 'leaf', version: 7 })) });
-  const versions = vi.spyOn(state, 'versions');
-  const found = await lookUp({ references: times(100, (at) => ({ name: `n${at}`, subject: 'leaf', version: -1 })) });
-  expect(found.subject).toBe('s');
-  expect(versions.mock.calls.filter(([subject]) => subject === 'leaf')).toHaveLength(1);
+test('lists are built once per change', () => {
+  const { state, put } = setUp();
+  const lists = () => [state.subjects(), state.versions('s'), state.withId('.', 1)];
+  put('s', 3);
+  put('s', 1);
+  for (const [at, list] of lists().entries()) expect(lists()[at]).toBe(list);
+  put('s', 2);
+  put('a', 1);
+  expect(lists().map(({ length }) => length)).toEqual([2, 3, 4]);
+  expect(state.versions('s').map(({ version }) => version)).toEqual([1, 2, 3]);
+});
+
+test('a large deletion is applied in steps, and before the next record', () => {
+  const { state, put } = setUp();
+  for (let version = 1; version <= 2500; version++) put('s', version);
+  state.apply(subjectRecord('DELETE_SUBJECT', 's', { version: 2500 }), 0);
+  expect([state.isDeleting, state.versions('s').length]).toEqual([true, 1500]);
+  put('s', 2500);
+  expect([state.isDeleting, state.versions('s').length]).toEqual([false, 1]);
+});
+
+test('a permanent deletion that no batch could hold is refused before it is built', () => {
+  const { state, put } = setUp();
+  const subject = 'a'.repeat(15_000);
+  for (let version = 1; version <= 300; version++) put(subject, version);
+  expect(() => permanentDeletion(state, state.versions(subject))).toThrow(/delete fewer/);
+});
+
+test('a record with too many rules is skipped, but its ID stays reserved', () => {
+  const { state, put } = setUp();
+  const ruleSet = { domainRules: Array(10_000).fill(0) };
+  put('s', 1, { id: 7, ruleSet });
+  state.apply({ key: '{"keytype":"CONFIG"}', value: JSON.stringify({ defaultRuleSet: ruleSet }) }, 0);
+  expect([state.subjects(), state.configs.size, state.highestIds.get('.')]).toEqual([[], 0, 7]);
 });
 
 test('a lookup pauses between contexts in which it fails', async () => {

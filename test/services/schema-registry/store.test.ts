@@ -63,7 +63,7 @@ describe('the _schemas topic', () => {
     await load([['{"keytype":"CONFIG","magic":0}', JSON.stringify({ compatibilityLevel: 'FULL', tags })]]);
     expect((await ask('GET /config')).body).toEqual({ compatibilityLevel: 'BACKWARD' });
     const { body } = await ask('PUT /config', { defaultMetadata: { sensitive: tags } });
-    expect(body.message).toContain('at most 100000 JSON values');
+    expect(body.message).toContain('at most 10000 JSON properties and list items');
   });
 
   test('is charged for its JSON values when it is copied', () => {

@@ -7,15 +7,15 @@ import { isObject, type JsonObject } from '../../../common/collections/json-obje
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';
-import { LATEST } from '../../schema-registry/queries.ts';
+import { LATEST, type Scan } from '../../schema-registry/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schema-registry/registry.ts';
-import { withoutAlias } from '../../schema-registry/settings.ts';
 import { type SchemaVersion, shownContent } from '../../schema-registry/store/records.ts';
-import { type RegistryState, referredSubject } from '../../schema-registry/store/state.ts';
+import { type RegistryState, referredSubject, withoutAlias } from '../../schema-registry/store/state.ts';
 import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
+import { slicesOf } from '../json-bodies.ts';
 import { jsonText } from '../json-values.ts';
 import { holdingShare } from '../schema-messages.ts';
 import { listAsJson } from '../sliced-json.ts';
@@ -33,8 +33,6 @@ const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagate
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
 /** The estimated memory that each item of a list takes, apart from its text, until the list has been serialized. */
 const ITEM_BYTES = 128;
-/** The most values of a query parameter that takes a list. Each may be compared with every version of a subject. */
-const MAX_QUERY_VALUES = 100;
 
 /** A response that is sent verbatim instead of serialized as JSON. */
 export class PlainText {
@@ -99,19 +97,26 @@ export class Routes {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
       heldBytes = bytes;
     };
-    let listBytes = 0;
-    const toText = (item: unknown): string => {
-      const text = JSON.stringify(item);
-      listBytes += Buffer.byteLength(text) + 1;
-      if (listBytes > maxBytes) {
-        throw new RegistryError('INVALID_REQUEST', `The list exceeds ${maxBytes} bytes; read it with offset and limit`);
+    let body: Buffer;
+    if (result instanceof Object && Symbol.iterator in result) {
+      const slices = slicesOf(request, scheduler).begin();
+      const texts: string[] = [];
+      let listBytes = 0;
+      for (const item of result as Iterable<unknown>) {
+        if (slices.isOver) await slices.pause();
+        if (item === undefined) continue;
+        texts.push(JSON.stringify(item));
+        listBytes += Buffer.byteLength(texts.at(-1)!) + 1;
+        if (listBytes > maxBytes) {
+          throw new RegistryError(
+            'INVALID_REQUEST',
+            `The list exceeds ${maxBytes} bytes; read it with offset and limit`,
+          );
+        }
+        reserve(listBytes + ITEM_BYTES * (Array.isArray(result) ? result : texts).length);
       }
-      reserve(listBytes + ITEM_BYTES * (result as unknown[]).length);
-      return text;
-    };
-    const body = Array.isArray(result)
-      ? await listAsJson(result, toText, scheduler)
-      : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
+      body = await listAsJson(texts, (text) => text, scheduler);
+    } else body = Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
     reserve(body.length);
     return body;
   }
@@ -161,9 +166,7 @@ export class Call {
   }
 
   queries(name: string): string[] {
-    const values = [this.#request.query[name] ?? []].flat();
-    if (values.length <= MAX_QUERY_VALUES) return values;
-    throw new RegistryError('INVALID_REQUEST', `The parameter ${name} can have at most ${MAX_QUERY_VALUES} values`);
+    return [this.#request.query[name] ?? []].flat();
   }
 
   /** Routes call this and `flag` for each item of a list, so their cost must not depend on the size of the query. */
@@ -176,11 +179,24 @@ export class Call {
     return /^true$/i.test(this.query(name) ?? '');
   }
 
-  /** Returns the part of the list that the `offset` and `limit` query parameters select. */
-  page<T>(all: readonly T[]): T[] {
-    const offset = Math.max(Number(this.query('offset')) || 0, 0);
+  /**
+   * Returns the part of a list that the `offset` and `limit` query parameters select. The list is lazy, so it is
+   * filtered, charged and serialized in time slices. Undefined stands for an item that is left out.
+   */
+  *page<T>(all: Iterable<T>, show: (item: T) => unknown): Generator<unknown> {
+    const offset = Math.max(Math.trunc(Number(this.query('offset'))) || 0, 0);
     const limit = Number(this.query('limit'));
-    return all.slice(offset, limit > 0 ? offset + limit : undefined);
+    let count = 0;
+    for (const item of all) {
+      const shown = show(item);
+      yield shown !== undefined && count++ >= offset ? shown : undefined;
+      if (limit > 0 && count >= offset + limit) return;
+    }
+  }
+
+  /** Runs a scan in time slices, until the client disconnects. */
+  run<T>(scan: Scan<T>): Promise<T> {
+    return slicesOf(this.#request, this.#context.scheduler).begin().run(scan);
   }
 
   get body(): JsonObject {
@@ -222,15 +238,13 @@ export class Call {
       version: version > 0 || version === LATEST ? version : undefined,
       force: this.flag('force'),
       normalize: this.flag('normalize'),
+      slices: slicesOf(this.#request, this.#context.scheduler),
     };
   }
 
   /** Reads the registry's state as the request's user. See `SchemaStore.read`. */
-  async read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
-    const state = await this.registry.store.read(this.cluster, suffices);
-    // One read can end the waits of many requests, each of which may scan the registry, so they take turns.
-    await this.#context.scheduler.slices().pause();
-    return state;
+  read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
+    return this.registry.store.read(this.cluster, suffices);
   }
 
   get isReadOnly(): boolean {
@@ -241,9 +255,12 @@ export class Call {
     this.#context.checkMayWrite(this.#request, this.#context.config.schemaRegistryTopic);
   }
 
-  change<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
+  change<T>(decide: (state: RegistryState) => Decision<T> | Scan<Decision<T>>): Promise<T> {
     if (this.isReadOnly) throw readOnly();
-    return this.registry.store.change(this.cluster, decide);
+    return this.registry.store.change(this.cluster, (state) => {
+      const decision = decide(state);
+      return 'records' in decision ? decision : this.run(decision);
+    });
   }
 
   /** Formats a schema version for a response, honoring the `format` and `referenceFormat` query parameters. */

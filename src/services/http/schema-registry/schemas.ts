@@ -3,7 +3,6 @@ import { rulesOf } from '../../../client/schema-content.ts';
 import { deleteContext } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
 import { versionsWithId } from '../../schema-registry/queries.ts';
-import { aliasesBySubject } from '../../schema-registry/settings.ts';
 import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
 import { contextOf, DEFAULT_CONTEXT, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
@@ -16,12 +15,11 @@ export function schemaRoutes(routes: Routes): void {
   routes.add('GET /schemas/types', () => SCHEMA_TYPES);
   routes.add('GET /schemas/ids/:id', schemaOf);
   routes.add('GET /schemas/ids/:id/schema', async (call) => new PlainText((await schemaOf(call)).schema));
-  routes.add('GET /schemas/ids/:id/subjects', async (call) =>
-    call.page([...new Set((await usesOf(call)).map(({ subject }) => subject))]),
-  );
-  routes.add('GET /schemas/ids/:id/versions', async (call) =>
-    call.page((await usesOf(call)).map(({ subject, version }) => ({ subject, version }))),
-  );
+  routes.add('GET /schemas/ids/:id/subjects', (call) => {
+    const listed = new Set<string>();
+    return usesOf(call, ({ subject }) => (listed.size < listed.add(subject).size ? subject : undefined));
+  });
+  routes.add('GET /schemas/ids/:id/versions', (call) => usesOf(call, ({ subject, version }) => ({ subject, version })));
   routes.add('GET /schemas/guids/:guid', schemaOf);
   routes.add('GET /schemas/guids/:guid/ids', async (call) => {
     const ids = new Map(found(call, await call.read()).map(({ subject, id }) => [contextOf(subject), id]));
@@ -29,7 +27,7 @@ export function schemaRoutes(routes: Routes): void {
   });
   routes.add('GET /contexts', async (call) => {
     const all = [DEFAULT_CONTEXT, ...(await call.read()).contexts].sort();
-    return call.page(all.filter((each) => each.startsWith(call.query('contextPrefix') ?? '')));
+    return call.page(all, (each) => (each.startsWith(call.query('contextPrefix') ?? '') ? each : undefined));
   });
   routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
 }
@@ -40,24 +38,29 @@ export function schemaRoutes(routes: Routes): void {
  */
 async function listSchemas(call: Call) {
   const state = await call.read();
-  const prefix = prefixOf(call, '');
-  const hasPrefix = prefixMatcher(prefix);
-  const aliases = call.flag('aliases') ? aliasesBySubject(state, prefix) : undefined;
+  const hasPrefix = prefixMatcher(prefixOf(call, ''));
   const ruleType = call.query('ruleType');
-  const versions = state
-    .subjects()
-    .filter((subject) => hasPrefix(subject) || aliases?.has(subject))
-    .flatMap((subject) => state.versions(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0))
-    .filter(({ ruleSet }) => !ruleType || rulesOf(ruleSet).some(({ type }) => type === ruleType));
-  return call.page(versions).map((each) => ({ ...shownVersion(each), aliases: aliases?.get(each.subject) }));
+  function* versions(): Generator<object | undefined> {
+    for (const subject of state.subjects()) {
+      yield;
+      const aliases = call.flag('aliases') ? state.aliasesOf(subject).filter(hasPrefix).sort() : [];
+      if (!hasPrefix(subject) && aliases.length === 0) continue;
+      const all = state.versions(subject, call.flag('deleted'));
+      for (const each of call.flag('latestOnly') ? all.slice(-1) : all) {
+        const isListed = !ruleType || rulesOf(each.ruleSet).some(({ type }) => type === ruleType);
+        yield isListed ? Object.assign(shownVersion(each), aliases.length > 0 && { aliases }) : undefined;
+      }
+    }
+  }
+  return call.page(versions(), (each) => each);
 }
 
-function matching(call: Call, state: RegistryState): SchemaVersion[] {
+function matching(call: Call, state: RegistryState): readonly SchemaVersion[] {
   if (call.param('guid') !== '') return state.withGuid(call.param('guid'));
   return versionsWithId(state, Number(call.param('id')), call.qualified(call.query('subject') ?? ''));
 }
 
-function found(call: Call, state: RegistryState): SchemaVersion[] {
+function found(call: Call, state: RegistryState): readonly SchemaVersion[] {
   const versions = matching(call, state);
   if (versions.length > 0) return versions;
   throw new RegistryError('SCHEMA_NOT_FOUND', `Schema ${call.param('id') || call.param('guid')} not found`);
@@ -69,7 +72,8 @@ async function schemaOf(call: Call) {
   const state = await call.read((older) => matching(call, older).length > 0);
   const all = found(call, state);
   const subject = call.query('subject');
-  const named = all.filter((each) => splitSubject(each.subject).name === splitSubject(subject ?? '').name);
+  const { name } = splitSubject(subject ?? '');
+  const named = all.filter((each) => splitSubject(each.subject).name === name);
   const candidates = named.length > 0 ? named : all;
   const stored = candidates.findLast(({ deleted }) => !deleted) ?? candidates[0]!;
   const { id: _id, ...shown } = await call.shown(state, stored);
@@ -79,6 +83,8 @@ async function schemaOf(call: Call) {
   return { ...shown, ...(!isNamed && { subject: undefined, version: undefined }), maxId };
 }
 
-async function usesOf(call: Call): Promise<SchemaVersion[]> {
-  return found(call, await call.read()).filter(({ deleted }) => !deleted || call.flag('deleted'));
+async function usesOf(call: Call, show: (version: SchemaVersion) => unknown) {
+  return call.page(found(call, await call.read()), (each) =>
+    !each.deleted || call.flag('deleted') ? show(each) : undefined,
+  );
 }

@@ -3,7 +3,15 @@
 import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { deleteSubject, deleteVersion } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
-import { inAllContexts, LATEST, parseVersion, versionOf, versionsOf } from '../../schema-registry/queries.ts';
+import {
+  filtered,
+  inAllContexts,
+  LATEST,
+  newestFirst,
+  parseVersion,
+  versionOf,
+  versionsOf,
+} from '../../schema-registry/queries.ts';
 import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
 import { prefixMatcher } from '../../schema-registry/subjects.ts';
@@ -14,7 +22,8 @@ export function subjectRoutes(routes: Routes): void {
     const state = await call.read();
     const isListed = (subject: string): boolean =>
       state.versions(subject).length > 0 ? !call.flag('deletedOnly') : call.flag('deleted') || call.flag('deletedOnly');
-    return call.page(subjectsOf(call, state).filter(isListed));
+    const hasPrefix = prefixMatcher(prefixOf(call, ':*:'));
+    return call.page(state.subjects(), (subject) => (hasPrefix(subject) && isListed(subject) ? subject : undefined));
   });
   routes.add('POST /subjects/:subject', async (call) => {
     const state = await call.read();
@@ -26,9 +35,10 @@ export function subjectRoutes(routes: Routes): void {
   routes.add('GET /subjects/:subject/metadata', async (call) => {
     const state = await call.read();
     const [keys, values] = [call.queries('key'), call.queries('value')];
-    const found = versionsOf(state, call.subjectIn(state), call.flag('deleted')).findLast(({ metadata }) =>
-      keys.every((key, at) => metadata?.properties?.[key] === values[at]),
-    );
+    const matches = ({ metadata }: SchemaVersion) =>
+      keys.every((key, at) => metadata?.properties?.[key] === values[at]);
+    const versions = versionsOf(state, call.subjectIn(state), call.flag('deleted'));
+    const [found] = await call.run(filtered(newestFirst(versions), matches, 1));
     if (found === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
     return call.shown(state, found);
   });
@@ -44,8 +54,10 @@ function versionRoutes(routes: Routes): void {
     const state = await call.read();
     const [isOnlyDeleted, isNegative] = [call.flag('deletedOnly'), call.flag('deletedAsNegative')];
     const all = versionsOf(state, call.subjectIn(state), call.flag('deleted') || isOnlyDeleted || isNegative);
-    const listed = all.filter(({ deleted }) => deleted || !isOnlyDeleted);
-    return call.page(listed.map(({ version, deleted }) => (deleted && isNegative ? -version : version)));
+    return call.page(all, ({ version, deleted }) => {
+      if (deleted) return isNegative ? -version : version;
+      return isOnlyDeleted ? undefined : version;
+    });
   });
   routes.add('POST /subjects/:subject/versions', async (call) => {
     const { id, version, guid, schemaType, references, metadata, ruleSet, schema } = await register(call);
@@ -59,17 +71,15 @@ function versionRoutes(routes: Routes): void {
   routes.add('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
     const [state, stored] = await versionIn(call, true);
     const referrers = state.referrersOf(stored).filter(({ deleted }) => !deleted || call.flag('deleted'));
-    return call.page(Array.from(new Set(referrers.map(({ id }) => integerKey(id))), Number).sort((a, b) => a - b));
+    return call.page(
+      Array.from(new Set(referrers.map(({ id }) => integerKey(id))), Number).sort((a, b) => a - b),
+      Number,
+    );
   });
   routes.add('DELETE /subjects/:subject/versions/:version', (call) => {
     const version = parseVersion(call.param('version'));
     return call.change((state) => deleteVersion(state, call.subjectIn(state), version, call.flag('permanent')));
   });
-}
-
-/** The subjects that match the query's prefix; without a prefix, the subjects of all contexts. */
-function subjectsOf(call: Call, state: RegistryState): string[] {
-  return state.subjects().filter(prefixMatcher(prefixOf(call, ':*:')));
 }
 
 /**
@@ -95,7 +105,8 @@ async function versionIn(call: Call, withDeleted = call.flag('deleted')): Promis
   const own = call.subjectIn(state);
   const hasIt = (subject: string): boolean =>
     state.versions(subject, withDeleted).some((each) => version === LATEST || each.version === version);
-  return [state, versionOf(state, inAllContexts(state, own).find(hasIt) ?? own, version, withDeleted)];
+  const [subject = own] = hasIt(own) ? [] : await call.run(filtered(inAllContexts(state, own), hasIt, 1));
+  return [state, versionOf(state, subject, version, withDeleted)];
 }
 
 async function compatibility(call: Call, version?: number) {

@@ -1,8 +1,9 @@
 /** The records of `_schemas`, in the format of Confluent's Schema Registry. Keys and values are JSON. */
 
 import { guidOf, isInteger, readSchemaContent, type SchemaContent } from '../../../client/schema-content.ts';
-import type { SchemaRecord } from '../../../client/schemas-topic.ts';
+import { excessOfRecord, type SchemaRecord } from '../../../client/schemas-topic.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
+import { invalidSchema, invalidValue } from '../errors.ts';
 
 export interface SchemaVersion extends SchemaContent {
   readonly subject: string;
@@ -41,11 +42,16 @@ export function schemaRecord(stored: SchemaVersion): StoreRecord {
   // Store the digest only if it differs from the GUID that Confluent's registry would compute from the content.
   const md5 = guid === guidOf(stored) ? undefined : Buffer.from(guid.replaceAll('-', ''), 'hex').toString('base64');
   const value = { subject, version, id, md5, ...shownContent(stored), deleted };
+  const excess = excessOfRecord(subject, value);
+  if (excess !== undefined) throw invalidSchema(excess);
   return { key: schemaKey(stored), value: JSON.stringify(value) };
 }
 
 export function subjectRecord(keytype: Parameters<typeof subjectKey>[0], subject: string, value: object): StoreRecord {
-  return { key: subjectKey(keytype, subject), value: JSON.stringify({ subject: subject || undefined, ...value }) };
+  const stored = { subject: subject || undefined, ...value };
+  const excess = excessOfRecord(subject, stored);
+  if (excess !== undefined) throw invalidValue(`Invalid config: ${excess}`);
+  return { key: subjectKey(keytype, subject), value: JSON.stringify(stored) };
 }
 
 export function contextRecord(context: string): StoreRecord {

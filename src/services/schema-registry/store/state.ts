@@ -1,9 +1,10 @@
 /**
  * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
+ * A list can have over 100,000 items, so it is built once per change and shared. Scan it in time slices.
  */
 
 import { isInteger, type Reference } from '../../../client/schema-content.ts';
-import { exceedsReferenceLimits } from '../../../client/schemas-topic.ts';
+import { excessOfRecord } from '../../../client/schemas-topic.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
@@ -11,6 +12,14 @@ import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher, splitSubject } from '../subjects.ts';
 import { contextKey, readSchemaValue, type SchemaVersion, type StoreRecord, schemaKey, subjectKey } from './records.ts';
+
+/** How many subjects, versions and references one step of a deletion visits. */
+const DELETION_STEP = 1000;
+
+interface Subject {
+  readonly byNumber: Map<IntegerKey, SchemaVersion>;
+  sorted: Record<'all' | 'live', readonly SchemaVersion[]> | undefined;
+}
 
 export class RegistryState {
   /**
@@ -25,7 +34,9 @@ export class RegistryState {
   readonly highestIds = new Map<string, number>();
   /** Numbers that increase in the order of `contexts`. */
   readonly #contextRanks = new Map<string, number>();
-  readonly #subjects = new Map<string, Map<IntegerKey, SchemaVersion>>();
+  readonly #subjects = new Map<string, Subject>();
+  #sortedSubjects: readonly string[] | undefined;
+  readonly #aliases = new Index<string>();
   readonly #byId = new Index<SchemaVersion>();
   readonly #byIdAndName = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
@@ -36,6 +47,8 @@ export class RegistryState {
    */
   readonly #spellings = new Index<string>();
   #appliedRecords = 0;
+  /** The rest of a DELETE_SUBJECT or CLEAR_SUBJECT record. Yields the work that each of its parts took. */
+  #deletion: Generator<number, void> | undefined;
 
   /**
    * Runs the asynchronous `decision` callback against this state. If a record is applied while it runs, the callback
@@ -55,38 +68,46 @@ export class RegistryState {
   }
 
   /** Returns all subjects in sorted order, including those whose versions are all soft-deleted. */
-  subjects(): string[] {
-    return [...this.#subjects.keys()].sort();
+  subjects(): readonly string[] {
+    this.#sortedSubjects ??= [...this.#subjects.keys()].sort();
+    return this.#sortedSubjects;
   }
 
   /** A subject's versions, oldest first. */
-  versions(subject: string, withDeleted = false): SchemaVersion[] {
-    const all = [...(this.#subjects.get(subject)?.values() ?? [])];
-    return all.filter(({ deleted }) => withDeleted || !deleted).sort((a, b) => a.version - b.version);
+  versions(subject: string, withDeleted = false): readonly SchemaVersion[] {
+    const found = this.#subjects.get(subject);
+    if (found === undefined) return [];
+    if (found.sorted === undefined) {
+      // Sorting a typed array is many times faster than sorting with a comparator.
+      const numbers = Float64Array.from(found.byNumber.keys(), Number).sort();
+      const all = Array.from(numbers, (number) => found.byNumber.get(integerKey(number))!);
+      found.sorted = { all, live: all.some(({ deleted }) => deleted) ? all.filter(({ deleted }) => !deleted) : all };
+    }
+    return found.sorted[withDeleted ? 'all' : 'live'];
+  }
+
+  aliasesOf(subject: string): readonly string[] {
+    return this.#aliases.get(subject);
   }
 
   /** Looks up a version of a subject. This method and the lookups below also find soft-deleted versions. */
   version(subject: string, version: number): SchemaVersion | undefined {
-    return this.#subjects.get(subject)?.get(integerKey(version));
+    return this.#subjects.get(subject)?.byNumber.get(integerKey(version));
   }
 
-  withId(context: string, id: number): SchemaVersion[] {
+  withId(context: string, id: number): readonly SchemaVersion[] {
     return this.#byId.get(`${id} ${context}`);
   }
 
-  firstWithId(context: string, id: number): SchemaVersion | undefined {
-    return this.#byId.first(`${id} ${context}`);
-  }
-
   /** Returns the versions that have this ID and this unqualified subject name, from all contexts. */
-  withIdAndName(id: number, name: string): SchemaVersion[] {
+  withIdAndName(id: number, name: string): readonly SchemaVersion[] {
     return this.#byIdAndName.get(`${id} ${name}`);
   }
 
   /** Returns the contexts other than the default one that have a subject with this unqualified name, oldest first. */
   contextsWithName(name: string): string[] {
     if (this.contexts.size === 0) return [];
-    const named = [...this.#subjects.keys()].filter((each) => each.endsWith(name) && splitSubject(each).name === name);
+    const named = [...this.#subjects.keys()].filter((each) => splitSubject(each).name === name);
     return this.contextsOf(named);
   }
 
@@ -98,24 +119,36 @@ export class RegistryState {
   }
 
   /** Returns the versions that have this GUID, from all contexts. */
-  withGuid(guid: string): SchemaVersion[] {
+  withGuid(guid: string): readonly SchemaVersion[] {
     return this.#byGuid.get(guid);
   }
 
-  referrersOf({ subject, version }: SchemaVersion): SchemaVersion[] {
+  referrersOf({ subject, version }: SchemaVersion): readonly SchemaVersion[] {
     return this.#byReference.get(`${version} ${subject}`);
   }
 
-  /**
-   * Returns a tombstone for every known serialization of a key, because compaction treats keys that differ in any byte
-   * as different keys.
-   */
-  tombstones(key: string): StoreRecord[] {
-    return [...this.#spellings.get(key), key].map((each) => ({ key: each, value: null }));
+  /** Returns every known serialization of a key, because compaction treats keys that differ in any byte as different. */
+  spellingsOf(key: string): string[] {
+    return [...this.#spellings.get(key), key];
+  }
+
+  /** Whether the last record deletes so much that it has been applied only in part. */
+  get isDeleting(): boolean {
+    return this.#deletion !== undefined;
+  }
+
+  continueDeleting(): void {
+    if (this.#deletion !== undefined) this.#appliedRecords++;
+    for (let work = 0; this.#deletion !== undefined && work < DELETION_STEP; ) {
+      const step = this.#deletion.next();
+      if (step.done === true) this.#deletion = undefined;
+      else work += step.value;
+    }
   }
 
   /** Applies a record from `_schemas` to the state. Unrecognized records are skipped, as in other registries. */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
+    while (this.isDeleting) this.continueDeleting();
     // Skip keys that are too long to use in a map. No registry accepts a subject this long.
     if (keyText.length > MAX_KEY_LENGTH) return;
     const key = parseObject(keyText);
@@ -124,6 +157,7 @@ export class RegistryState {
     if (key === undefined || value === undefined) return;
     this.#appliedRecords++;
     const ours = this.#apply(key, value, timestampMs);
+    this.continueDeleting();
     if (ours === undefined || ours === keyText) return;
     if (value === null) this.#spellings.delete(ours, keyText);
     else this.#spellings.add(ours, keyText);
@@ -138,15 +172,20 @@ export class RegistryState {
     switch (key.keytype) {
       case 'SCHEMA': {
         if (!isInteger(key.version)) return undefined;
-        const stored = value && readSchemaValue(subject, key.version, value);
-        if (stored === null) this.#remove(subject, key.version);
-        else if (stored !== undefined && !exceedsReferenceLimits(subject, stored.references))
-          this.#put({ ...stored, timestampMs });
+        if (value === null) this.#remove(subject, key.version);
+        else if (excessOfRecord(subject, value) === undefined) {
+          const stored = readSchemaValue(subject, key.version, value);
+          if (stored !== undefined) this.#put(stored, { timestampMs });
+        }
+        // Messages may have the ID of a skipped schema, so it must not be given to another.
+        else if (isInteger(value.id)) this.#noteId(contextOf(subject), value.id);
         return schemaKey({ subject, version: key.version });
       }
       case 'CONFIG':
+        this.#aliases.delete(withoutAlias(this, subject), subject);
         if (value === null) this.configs.delete(subject);
-        else this.configs.set(subject, withoutEmpty(value));
+        else if (excessOfRecord(subject, value) === undefined) this.configs.set(subject, withoutEmpty(value));
+        if (withoutAlias(this, subject) !== subject) this.#aliases.add(withoutAlias(this, subject), subject);
         return subjectKey('CONFIG', subject);
       case 'MODE':
         if (typeof value?.mode === 'string') this.modes.set(subject, value.mode);
@@ -160,10 +199,10 @@ export class RegistryState {
         else getOrInsert(this.#contextRanks, key.context, () => this.#appliedRecords);
         return contextKey(key.context);
       case 'DELETE_SUBJECT':
-        if (isInteger(value?.version)) this.#deleteUpTo(subject, value.version);
+        if (isInteger(value?.version)) this.#deletion = this.#deleteUpTo(subject, value.version);
         return undefined;
       case 'CLEAR_SUBJECT':
-        if (value !== null) this.#clearDeleted(subject);
+        if (value !== null) this.#deletion = this.#clearDeleted(subject);
         return undefined;
       case 'NOOP':
         for (const [context, id] of Object.entries(isObject(value?.highestIds) ? value.highestIds : {})) {
@@ -175,38 +214,51 @@ export class RegistryState {
     }
   }
 
-  #deleteUpTo(subject: string, last: number): void {
-    for (const each of this.versions(subject)) if (each.version <= last) this.#put({ ...each, deleted: true });
-  }
-
-  #clearDeleted(scope: string): void {
-    for (const subject of this.subjectsIn(scope)) {
-      for (const { version, deleted } of this.versions(subject, true)) if (deleted) this.#remove(subject, version);
+  *#deleteUpTo(subject: string, last: number): Generator<number, void> {
+    for (const each of this.versions(subject)) {
+      if (each.version > last) return;
+      this.#put(each, { deleted: true });
+      yield 1 + each.references.length;
     }
   }
 
-  /**
-   * Returns the subjects that belong to a scope.
-   * @param scope a subject name, or a context name in the form used for the keys of `configs`
-   */
-  subjectsIn(scope: string): string[] {
-    return [...this.#subjects.keys()].filter(scopeMatcher(scope)).sort();
+  /** @param scope a subject name, or a context name in the form used for the keys of `configs` */
+  *#clearDeleted(scope: string): Generator<number, void> {
+    const isInScope = scopeMatcher(scope);
+    for (const [subject, { byNumber }] of this.#subjects) {
+      for (const each of isInScope(subject) ? byNumber.values() : []) {
+        if (each.deleted) this.#remove(subject, each.version);
+        yield 1 + each.references.length;
+      }
+      yield 1;
+    }
   }
 
-  #put(stored: SchemaVersion): void {
+  #put(base: SchemaVersion, changes: Partial<SchemaVersion>): void {
+    // With spread syntax, V8 can give each copy its own hidden class, which makes scans several times slower.
+    const stored = Object.assign({}, base, changes);
     const { subject, version, id } = stored;
     this.#remove(subject, version);
-    this.#subjects.set(subject, (this.#subjects.get(subject) ?? new Map()).set(integerKey(version), stored));
+    const found = getOrInsert(this.#subjects, subject, (): Subject => {
+      this.#sortedSubjects = undefined;
+      return { byNumber: new Map(), sorted: undefined };
+    });
+    found.byNumber.set(integerKey(version), stored);
+    found.sorted = undefined;
     for (const [index, key] of this.#entriesOf(stored)) index.add(key, stored);
     this.#noteId(contextOf(subject), id);
   }
 
   #remove(subject: string, version: number): void {
-    const versions = this.#subjects.get(subject);
-    const stored = versions?.get(integerKey(version));
-    if (versions === undefined || stored === undefined) return;
-    versions.delete(integerKey(version));
-    if (versions.size === 0) this.#subjects.delete(subject);
+    const found = this.#subjects.get(subject);
+    const stored = found?.byNumber.get(integerKey(version));
+    if (found === undefined || stored === undefined) return;
+    found.byNumber.delete(integerKey(version));
+    found.sorted = undefined;
+    if (found.byNumber.size === 0) {
+      this.#subjects.delete(subject);
+      this.#sortedSubjects = undefined;
+    }
     for (const [index, key] of this.#entriesOf(stored)) index.delete(key, stored);
   }
 
@@ -231,24 +283,29 @@ export function referredSubject(reference: Reference, referrer: string): string 
   return qualified(reference.subject, contextOf(referrer));
 }
 
+export function withoutAlias(state: RegistryState, subject: string): string {
+  const alias = state.configs.get(subject)?.alias;
+  return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
+}
+
 class Index<T> {
   readonly #sets = new Map<string, Set<T>>();
+  readonly #lists = new WeakMap<Set<T>, readonly T[]>();
 
-  get(key: string): T[] {
-    return [...(this.#sets.get(textKey(key)) ?? [])];
-  }
-
-  first(key: string): T | undefined {
-    return this.#sets.get(textKey(key))?.values().next().value;
+  get(key: string): readonly T[] {
+    const set = this.#sets.get(textKey(key));
+    return set !== undefined && set.size > 1 ? getOrInsert(this.#lists, set, () => [...set]) : [...(set ?? [])];
   }
 
   add(key: string, value: T): void {
-    this.#sets.set(textKey(key), (this.#sets.get(textKey(key)) ?? new Set<T>()).add(value));
+    this.#lists.delete(getOrInsert(this.#sets, textKey(key), () => new Set<T>()).add(value));
   }
 
   delete(key: string, value: T): void {
     const set = this.#sets.get(textKey(key));
-    if (set?.delete(value) === true && set.size === 0) this.#sets.delete(textKey(key));
+    if (set?.delete(value) !== true) return;
+    this.#lists.delete(set);
+    if (set.size === 0) this.#sets.delete(textKey(key));
   }
 }
 

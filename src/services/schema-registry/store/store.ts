@@ -70,12 +70,12 @@ export class SchemaStore {
    * @param suffices called while the topic has no leader, to decide whether the stale cached state may be returned
    * instead
    */
-  read(
+  async read(
     cluster: Cluster,
     suffices: (state: RegistryState) => boolean = () => false,
     timeoutMs = TIMEOUT_MS,
   ): Promise<RegistryState> {
-    return retryingUnlessThrottled(
+    const state = await retryingUnlessThrottled(
       cluster,
       async () => {
         const topicId = await topicIdOf(cluster, this.#place.topic);
@@ -90,6 +90,9 @@ export class SchemaStore {
       },
       timeoutMs,
     );
+    // One read can end the waits of many requests, so they take turns.
+    await this.#scheduler.slices().pause();
+    return state;
   }
 
   /**
@@ -137,7 +140,10 @@ export class SchemaStore {
       const copy = this.#copy;
       if (copy === undefined) await this.#load(cluster, topicId, end);
       else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the schemas topic was recreated');
-      else if (copy.offset >= end) return copy;
+      else if (copy.state.isDeleting) {
+        await this.#scheduler.slices().pause();
+        copy.state.continueDeleting();
+      } else if (copy.offset >= end) return copy;
       else await this.#follow(cluster, copy);
     }
   }
@@ -184,7 +190,13 @@ export class SchemaStore {
    */
   async #readMore(cluster: Cluster, copy: Copy, allowsGaps: boolean): Promise<boolean> {
     const { offset } = copy;
-    const { messages, nextOffset } = await readFrom(cluster, this.#place, offset);
+    const { messages, nextOffset } = await readFrom(cluster, this.#place, offset).catch((cause: unknown) => {
+      if (!(cause instanceof KafkaError && cause.error === 'MESSAGE_TOO_LARGE')) throw cause;
+      // A registry cannot follow the advice after the semicolon, which is to skip the record.
+      const why = `the registry cannot read ${this.#place.topic}: ${cause.message.split(';')[0]}`;
+      const advice = "Raise that limit, or write a tombstone for the record's key and wait for compaction";
+      throw new KafkaError(cause.error, `${why}. ${advice}`, { cause });
+    });
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', 'the new leader is catching up');
     await this.#scheduler.slices().pause();
     // A concurrent caller has already applied these records.
@@ -192,11 +204,12 @@ export class SchemaStore {
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
     const slices = this.#scheduler.slices().begin();
     for (const [at, message] of messages.entries()) {
-      // One record can take milliseconds, because a deletion visits many subjects or versions.
-      if (at >= ATOMIC_RECORDS && slices.isOver) {
+      while (copy.state.isDeleting || (at >= ATOMIC_RECORDS && slices.isOver)) {
         copy.offset = message.offset;
         await slices.pause();
         if (copy.offset !== message.offset) return true;
+        if (!copy.state.isDeleting) break;
+        copy.state.continueDeleting();
       }
       applyWithinBudget(copy, message);
     }
