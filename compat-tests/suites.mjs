@@ -471,7 +471,7 @@ export const suites = {
   'hostile-input': {
     does: 'oversized, numerous and expanding values in every API and HTTP route delay no other client; `-- WORD` chooses rows',
     tier: 'nightly',
-    programs: ['hostile-input/hostile-input.mjs'],
+    programs: ['hostile-input/hostile-input.mjs', 'hostile-input/registry.mjs'],
     isAlone: true,
   },
   limits: {
