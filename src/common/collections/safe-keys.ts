@@ -17,7 +17,11 @@ const SMALL_INTEGERS = 2 ** 17;
  * several client-supplied strings.
  */
 export function textKey(text: string): string {
-  if (text.length <= MAX_KEY_LENGTH) return text;
+  return text.length <= MAX_KEY_LENGTH ? text : digestKey(text);
+}
+
+/** Returns a short map key for a text of any length. */
+export function digestKey(text: string): string {
   // Hash as UTF-16, because UTF-8 would replace unpaired surrogates and give different strings the same digest.
   return `\0sha256:${createHash('sha256').update(text, 'utf16le').digest('base64')}`;
 }

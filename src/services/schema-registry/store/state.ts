@@ -7,7 +7,7 @@ import { isInteger, type Reference } from '../../../client/schema-content.ts';
 import { excessOfRecord } from '../../../client/schemas-topic.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
-import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
+import { digestKey, type IntegerKey, integerKey, MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import { RegistryError } from '../errors.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher, splitSubject } from '../subjects.ts';
@@ -288,24 +288,29 @@ export function withoutAlias(state: RegistryState, subject: string): string {
   return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
 }
 
+/** Digests long keys, because each index would otherwise hold its own copy of every subject name. */
+function indexKey(key: string): string {
+  return key.length <= 256 ? key : digestKey(key);
+}
+
 class Index<T> {
   readonly #sets = new Map<string, Set<T>>();
   readonly #lists = new WeakMap<Set<T>, readonly T[]>();
 
   get(key: string): readonly T[] {
-    const set = this.#sets.get(textKey(key));
+    const set = this.#sets.get(indexKey(key));
     return set !== undefined && set.size > 1 ? getOrInsert(this.#lists, set, () => [...set]) : [...(set ?? [])];
   }
 
   add(key: string, value: T): void {
-    this.#lists.delete(getOrInsert(this.#sets, textKey(key), () => new Set<T>()).add(value));
+    this.#lists.delete(getOrInsert(this.#sets, indexKey(key), () => new Set<T>()).add(value));
   }
 
   delete(key: string, value: T): void {
-    const set = this.#sets.get(textKey(key));
+    const set = this.#sets.get(indexKey(key));
     if (set?.delete(value) !== true) return;
     this.#lists.delete(set);
-    if (set.size === 0) this.#sets.delete(textKey(key));
+    if (set.size === 0) this.#sets.delete(indexKey(key));
   }
 }
 
