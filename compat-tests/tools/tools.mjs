@@ -133,7 +133,9 @@ function compare(name, transcript) {
     return;
   }
   const expected = blocks(readFileSync(path, 'utf8').trimEnd().split('\n'));
-  const found = blocks(transcript);
+  // `startBroker` adds this setting when it collects findings, and Apache Kafka was recorded without it.
+  const isAdded = (line) => process.env.COMPAT_FINDINGS !== undefined && line.startsWith('  samsa.diagnostics=full ');
+  const found = blocks(transcript.filter((line) => !isAdded(line)));
   const wrong = [];
   for (let at = 0; at < Math.max(expected.length, found.length); at++) {
     const theirs = asKnown(expected[at] ?? []);
