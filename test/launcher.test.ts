@@ -1,6 +1,6 @@
 /** The single executable's launcher, run by plain Node with stand-ins for the assets of the executable. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -46,6 +46,45 @@ describe.skipIf(process.platform === 'win32')('a chosen cache directory', () => 
     const { cache, file } = plantedCache();
     if (isRoot) chownSync(file, 4242, 4242);
     expect(launch(cache, isRoot ? '' : 'process.geteuid = () => -2;')).toMatch(/other users can write to/);
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('an ancestor of the cache directory', () => {
+  function below(mode: number) {
+    const ancestor = plantedCache().cache;
+    const cache = join(ancestor, 'alice', 'cache');
+    mkdirSync(cache, { recursive: true, mode: 0o700 });
+    chmodSync(ancestor, mode);
+    return { ancestor, cache };
+  }
+
+  test('may be writable by everyone only if it is sticky', () => {
+    expect(launch(below(0o777).cache)).toMatch(/other users can write to .*chmod \+t.*Set SAMSA_CACHE_DIR/);
+    expect(launch(below(0o1777).cache)).toBe('genuine\n');
+  });
+
+  test.runIf(isRoot)('must not belong to another user', () => {
+    const { ancestor, cache } = below(0o1755);
+    chownSync(ancestor, 4242, 4242);
+    expect(launch(cache)).toMatch(/other users can write to/);
+  });
+
+  test('is checked behind a link', () => {
+    const links = plantedCache().cache;
+    symlinkSync(below(0o777).cache, join(links, 'shared'));
+    symlinkSync(below(0o755).cache, join(links, 'private'));
+    expect(launch(join(links, 'shared'))).toMatch(/other users can write to/);
+    expect(launch(join(links, 'private'))).toBe('genuine\n');
+  });
+
+  test('is checked for the default locations too', () => {
+    const [home, temporary] = [below(0o777).cache, join(plantedCache().cache, 'link')];
+    symlinkSync(below(0o1777).ancestor, temporary);
+    const withTemporary = (TMPDIR: string) =>
+      launch('', `Object.assign(process.env, ${JSON.stringify({ HOME: home, XDG_CACHE_HOME: '', TMPDIR })});`);
+    expect(withTemporary(below(0o777).ancestor)).toMatch(/other users can write to/);
+    expect(withTemporary(temporary)).toBe('genuine\n');
+    expect(readdirSync(temporary)).toContain(`samsa-${process.geteuid?.()}`);
   });
 });
 

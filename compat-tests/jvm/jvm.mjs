@@ -87,10 +87,12 @@ await scenario('an executable in a cache that other users can write to is not ru
   const { code, log } = await hold({ SAMSA_CACHE_DIR: join(shared, 'samsa') }).exited;
   assert.equal(code, 1);
   assert.match(log, /other users can write to .*samsa\. Set samsa.cache.dir/);
-  // Only Linux has XDG_CACHE_HOME.
-  if (process.platform !== 'linux') return;
   for (const path of [join(shared, 'samsa'), directory]) chmodSync(path, 0o700);
   chmodSync(shared, 0o777);
+  const belowShared = await hold({ SAMSA_CACHE_DIR: join(shared, 'alice', 'cache') }).exited;
+  assert.match(belowShared.log, /other users can write to .*shared\. Set samsa.cache.dir.*chmod \+t/);
+  // Only Linux has XDG_CACHE_HOME.
+  if (process.platform !== 'linux') return;
   const inShared = await hold({ SAMSA_CACHE_DIR: '', XDG_CACHE_HOME: shared }).exited;
   assert.match(inShared.log, /other users can write to .*shared\. Set samsa.cache.dir/);
 });

@@ -4,7 +4,7 @@
  */
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
-const { dirname, join, resolve, sep } = require('node:path');
+const { basename, dirname, join, resolve, sep } = require('node:path');
 const sea = require('node:sea');
 
 /** `files` lists `[path, bytes]` for each file, in the order in which they are stored in the `contents` asset. */
@@ -29,8 +29,10 @@ function unpacked() {
     try {
       fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
       // Follow a link only if the user chose the directory. In the temporary directory, anyone could have made it.
-      const target = join(isChosen ? fs.realpathSync(cache) : cache, name);
-      checkPrivate(dirname(target));
+      const real = isChosen ? fs.realpathSync(cache) : join(fs.realpathSync(dirname(cache)), basename(cache));
+      checkAncestors(real);
+      checkPrivate(real);
+      const target = join(real, name);
       fs.mkdirSync(target, { recursive: true, mode: 0o755 });
       checkPrivate(target);
       complete(target);
@@ -39,7 +41,7 @@ function unpacked() {
       failures.push(failure.message);
     }
   }
-  const advice = 'Set SAMSA_CACHE_DIR to a directory that only you can write to.';
+  const advice = 'Set SAMSA_CACHE_DIR to a directory that only you can write to or replace.';
   console.error(`samsa: cannot unpack its program files (${failures.join('; ')}). ${advice}`);
   process.exit(1);
 }
@@ -57,7 +59,7 @@ function* caches() {
   }[process.platform];
   // Use the user's cache directory only if this user owns it, and others cannot replace what is in it. Under sudo, the
   // home directory may belong to another user.
-  const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || (status.mode & 0o1000) !== 0 || !isShared(status));
+  const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || isSticky(status) || !isShared(status));
   if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isUsable(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
   }
@@ -71,6 +73,26 @@ function isOwn({ uid }) {
 /** Whether others have write access. That of the group is harmless if it is the user's private group. */
 function isShared({ uid, gid, mode }) {
   return (mode & (uid !== 0 && gid === uid ? 0o002 : 0o022)) !== 0;
+}
+
+/** In a sticky directory, other users can rename or delete only their own entries. */
+function isSticky({ mode }) {
+  return (mode & 0o1000) !== 0;
+}
+
+/**
+ * Anyone who can write to an ancestor could replace the cache, even while the broker runs. The check goes from the top
+ * down, so that nobody else can replace a directory after its check.
+ */
+function checkAncestors(path) {
+  const parent = dirname(path);
+  if (process.platform === 'win32' || parent === path) return;
+  checkAncestors(parent);
+  const status = fs.lstatSync(parent);
+  // In a user namespace, root's directories appear under another ID.
+  const isTrusted = isOwn(status) || status.uid === 0 || status.uid === fs.statSync(sep).uid;
+  if (!isTrusted || status.isSymbolicLink()) throw new Error(`other users can write to ${parent}, which user ${status.uid} owns`);
+  if (isShared(status) && !isSticky(status)) throw new Error(`other users can write to ${parent}, so it needs chmod go-w or chmod +t`);
 }
 
 /** Anyone who can write to the cache could run code as this user. Root may own it, as in the image. */

@@ -63,8 +63,8 @@ final class Executable {
       throw new SamsaException("this jar knows no executable " + name + " for this platform: " + advice);
     }
     // A file gets this name only after it was verified and flushed.
-    var target = cacheDirectory().resolve("executables").resolve(sha256).resolve(name);
-    if (isCached(target)) return target;
+    var target = privatePath(Path.of("executables", sha256, name));
+    if (Files.isRegularFile(target)) return target;
     var base = setting("samsa.download.url").orElse(release.getProperty("url"));
     var url = base.replaceFirst("/+$", "") + "/v" + release.getProperty("version") + "/" + name;
     try {
@@ -142,26 +142,28 @@ final class Executable {
   }
 
   /**
-   * Creates the executable's directories, and returns whether it exists. Anyone who can write to it or to its directories
-   * in the cache could run code as this user. They are checked from the top down, so that nobody else can replace one
-   * after its check.
+   * Creates the executable's directories, and returns its real path. Anyone who can write to it or to any directory above
+   * it could run code as this user. They are checked from the top down, so that nobody else can replace one after its
+   * check.
    */
-  private static boolean isCached(Path executable) {
+  private static Path privatePath(Path inCache) {
+    var chosen = cacheDirectory();
     try {
-      var cache = cacheDirectory();
-      // Whoever can write to the user's cache directory can replace ours in it, unless it is sticky.
-      var path = setting("samsa.cache.dir").isPresent() ? cache : cache.getParent();
+      if (!Files.isDirectory(chosen)) createPrivateDirectories(chosen);
       var self = WINDOWS ? null : effectiveUserId();
-      for (; !path.equals(executable); path = path.resolve(executable.getName(path.getNameCount()))) {
+      var cache = WINDOWS ? chosen : chosen.toRealPath();
+      var executable = cache.resolve(inCache);
+      for (var path = cache.getRoot(); !path.equals(executable); path = path.resolve(executable.getName(path.getNameCount()))) {
         if (!Files.isDirectory(path)) createPrivateDirectories(path);
         checkPrivate(path, self, !path.startsWith(cache));
       }
-      if (!Files.isRegularFile(executable)) return false;
-      checkPrivate(executable, self, false);
-      return true;
+      // This refuses a link that another user has made.
+      checkPrivate(chosen, self, false);
+      if (Files.isRegularFile(executable)) checkPrivate(executable, self, false);
+      return executable;
     } catch (IOException e) {
       var advice = "Set samsa.cache.dir to a directory that only you can write to, " + ALTERNATIVES;
-      throw new SamsaException("cannot use " + executable + ": " + e + ". " + advice, e);
+      throw new SamsaException("cannot use " + chosen.resolve(inCache) + ": " + e + ". " + advice, e);
     }
   }
 
@@ -174,7 +176,7 @@ final class Executable {
   }
 
   /** Fails for a missing path too. Write access for the group is harmless if that is the user's private group. */
-  private static void checkPrivate(Path path, Object self, boolean mayBeSticky) throws IOException {
+  private static void checkPrivate(Path path, Object self, boolean isAncestor) throws IOException {
     if (WINDOWS) return;
     // Read this first: in a sticky directory, other users can replace only their own entries.
     var linkOwner = Files.getAttribute(path, "unix:uid", LinkOption.NOFOLLOW_LINKS);
@@ -182,10 +184,13 @@ final class Executable {
     var owner = status.get("uid");
     var others = !owner.equals(0) && owner.equals(status.get("gid")) ? 0002 : 0022;
     var mode = (int) status.get("mode");
-    var isSticky = mayBeSticky && (mode & 01000) != 0;
-    var isTrusted = (owner.equals(self) || owner.equals(0)) && (linkOwner.equals(self) || linkOwner.equals(0));
+    var isSticky = isAncestor && (mode & 01000) != 0;
+    // In a user namespace, root's directories appear under another ID.
+    var trusted = List.of(self, 0, isAncestor ? Files.getAttribute(path.getRoot(), "unix:uid") : 0);
+    var isTrusted = trusted.contains(owner) && trusted.contains(linkOwner);
     if (isTrusted && (isSticky || (mode & others) == 0)) return;
-    var advice = "Set samsa.cache.dir to a directory that only you can write to";
+    var advice = "Set samsa.cache.dir to a directory that only you can write to or replace";
+    if (isTrusted && isAncestor) advice += ", or run chmod go-w or chmod +t on " + path;
     throw new SamsaException("other users can write to " + path + ". " + advice);
   }
 
