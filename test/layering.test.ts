@@ -683,3 +683,18 @@ function cycles(graph: Graph): string[] {
   for (const path of graph.keys()) walk(path);
   return found;
 }
+
+test('only code that displays groups accepts a partial list of them', () => {
+  const users = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .filter((file) => /\b(listGroupsForDisplay|summarizeGroups)\(/.test(readFileSync(join(root, 'src', file), 'utf8')))
+    .map((file) => file.replaceAll('\\', '/'));
+  expect(users.sort()).toEqual([
+    'cli/commands/group.ts',
+    'cli/commands/queue.ts',
+    'client/groups/group-summaries.ts',
+    'client/groups/groups.ts',
+    'services/http/rest-proxy/v3/groups.ts',
+    'services/http/routes/groups.ts',
+  ]);
+});

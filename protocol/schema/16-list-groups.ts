@@ -1,3 +1,4 @@
+import { asksCoverage, coverage } from './structs.ts';
 import { api, array, int16, int32, string } from './table.ts';
 
 export const LIST_GROUPS = api({
@@ -9,6 +10,7 @@ export const LIST_GROUPS = api({
   request: {
     statesFilter: array('4+', 'string'),
     typesFilter: array('5+', 'string'),
+    asksCoverage: asksCoverage('3+'),
   },
   response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
@@ -19,6 +21,7 @@ export const LIST_GROUPS = api({
       groupState: string('4+', { ignorable: true }),
       groupType: string('5+', { ignorable: true }),
     }),
+    coverage: coverage('3+'),
   },
 });
 

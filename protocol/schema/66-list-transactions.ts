@@ -1,3 +1,4 @@
+import { asksCoverage, coverage } from './structs.ts';
 import { api, array, int16, int32, int64, string } from './table.ts';
 
 export const LIST_TRANSACTIONS = api({
@@ -11,6 +12,7 @@ export const LIST_TRANSACTIONS = api({
     producerIdFilters: array('0+', 'int64', { entityType: 'producerId' }),
     durationFilter: int64('1+', { default: -1 }),
     transactionalIdPattern: string('2+', { nullable: '2+', default: null }),
+    asksCoverage: asksCoverage('0+'),
   },
   response: {
     throttleTimeMs: int32('0+'),
@@ -21,5 +23,6 @@ export const LIST_TRANSACTIONS = api({
       producerId: int64('0+', { entityType: 'producerId' }),
       transactionState: string('0+'),
     }),
+    coverage: coverage('0+'),
   },
 });

@@ -2,7 +2,20 @@
  * Structs that are identical in several APIs. If Kafka ever changes one of them for just one API, give that API its own
  * copy.
  */
-import { array, type Fields, int8, int16, int32, int64, string, struct, uint16, uuid } from './table.ts';
+import {
+  array,
+  bool,
+  type Fields,
+  int8,
+  int16,
+  int32,
+  int64,
+  string,
+  struct,
+  uint16,
+  uuid,
+  type Versions,
+} from './table.ts';
 
 export const quorumNodeEndpoint = {
   nodeId: int32('1+', { entityType: 'brokerId', mapKey: true }),
@@ -147,3 +160,24 @@ export const recordStates = (tag: number) =>
     { firstOffset: int64('0+'), lastOffset: int64('0+'), deliveryState: int8('0+'), deliveryCount: int16('0+') },
     { tagged: '0+', tag, ignorable: true },
   );
+
+/** The part of a coordinator's topic that one broker's listing is complete for. */
+export interface Coverage {
+  /** The topic's partition count, or 0 if it does not exist yet. */
+  readonly numPartitions: number;
+  readonly partitions: number[];
+}
+
+/** A Samsa extension that requests the `coverage` of a listing. */
+export function asksCoverage(versions: Versions) {
+  return bool(versions, { tagged: versions, tag: 10_000, default: false, ignorable: true });
+}
+
+/** A Samsa extension with a `Coverage`. It lets any client tell whether the brokers' listings are complete. */
+export function coverage(versions: Versions) {
+  return struct(
+    versions,
+    { numPartitions: int32(versions), partitions: array(versions, 'int32') },
+    { tagged: versions, tag: 10_000, nullable: versions, default: null, ignorable: true },
+  );
+}

@@ -5,7 +5,10 @@ import { OFFSET_FOR_LEADER_EPOCH } from '../../../protocol/schema/23-offset-for-
 import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import type { BrokerLink } from '../../client/connection-pool.ts';
+import { type Listing, listCompletely } from '../../client/coordinator-listing.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import { toLeader } from '../copy/stored-batches.ts';
 
 /** The offset at which a leader epoch ends in the leader's log; −1 if the leader does not know the epoch. */
@@ -26,17 +29,18 @@ export function endOfEpoch(cluster: Cluster, place: TopicPartition, leaderEpoch:
 export async function awaitCommitMarkers(cluster: Cluster): Promise<void> {
   let pending: readonly string[] | undefined;
   await cluster.retrying(async () => {
-    const committing = new Set<string>();
-    for (const { nodeId } of (await cluster.metadata([])).brokers) {
-      const link = await cluster.broker(nodeId);
-      if (link.versionOf(LIST_TRANSACTIONS[0]) === undefined) continue;
-      const response = await link.send(LIST_TRANSACTIONS, { stateFilters: ['PrepareCommit'], producerIdFilters: [] });
-      throwIfFailed(response, `ListTransactions on broker ${nodeId}`);
-      for (const { transactionalId } of response.transactionStates) committing.add(transactionalId);
-    }
+    const committing = new Set(await listCompletely(cluster, TRANSACTION_STATE_TOPIC, 'transactions', committingAt));
     pending = (pending ?? [...committing]).filter((id) => committing.has(id));
     if (pending.length === 0) return;
     const advice = 'Check with samsa cluster that all partitions are writable';
     throw new KafkaError('REQUEST_TIMED_OUT', `transaction ${pending[0]} is still committing. ${advice}`);
   });
+}
+
+async function committingAt(link: BrokerLink, nodeId: number): Promise<Listing<string>> {
+  if (link.versionOf(LIST_TRANSACTIONS[0]) === undefined) return { items: [], coverage: null };
+  const body = { stateFilters: ['PrepareCommit'], producerIdFilters: [], asksCoverage: true };
+  const response = await link.send(LIST_TRANSACTIONS, body);
+  throwIfFailed(response, `ListTransactions on broker ${nodeId}`);
+  return { items: response.transactionStates.map((each) => each.transactionalId), coverage: response.coverage };
 }

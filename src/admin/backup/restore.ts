@@ -46,6 +46,7 @@ import {
   type SkippedGroup,
   writeGroupOffsets,
 } from '../copy/group-offsets.ts';
+import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { brokerLimits, totalLimit } from '../copy/limits.ts';
 import {
   CopyBudget,
@@ -60,7 +61,7 @@ import { lackOfRoom } from '../copy/pending-messages.ts';
 import { reserveSchemaIds } from '../copy/schema-ids.ts';
 import { selectSchemas } from '../copy/schema-selection.ts';
 import { addSchemas, COMMAND_LIMITS, isTooLarge, offsetRangeOf, readableRecordBytes } from '../copy/schemas.ts';
-import { hiddenTopics, readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
+import { readTopics, topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   adaptConfigs,
   CLUSTER_SPECIFIC_NOTE,

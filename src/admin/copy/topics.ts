@@ -5,7 +5,6 @@ import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.t
 import type { Cluster } from '../../client/cluster.ts';
 import type { DescribedConfig } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { describeLogDirs } from '../../client/log-dirs.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { globMatcher } from '../topic-patterns.ts';
@@ -121,24 +120,6 @@ function isCopied({ name, value, configSource }: DescribedConfig): boolean {
  */
 export function valuesOf(configs: readonly DescribedConfig[]): Record<string, string> {
   return Object.fromEntries(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
-}
-
-/**
- * The topics that exist, but that the user may not describe. The log directories of the live brokers name them to any
- * user with Describe on the cluster.
- */
-export async function hiddenTopics(cluster: Cluster): Promise<string[]> {
-  const unlisted = await cluster.retrying(async () => {
-    const { brokers, topics } = await cluster.metadata(null);
-    const names = new Set<string>();
-    for (const { nodeId } of brokers) {
-      for (const directory of await describeLogDirs(await cluster.broker(nodeId)))
-        for (const { name } of directory.topics) names.add(name);
-    }
-    for (const { name } of topics) names.delete(name!);
-    return [...names];
-  });
-  return unlisted.length === 0 ? [] : forbiddenTopics(cluster, unlisted);
 }
 
 /** The topics that the user may not describe. A broker does not tell whether they exist. */

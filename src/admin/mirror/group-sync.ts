@@ -168,7 +168,7 @@ async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], 
   }
 }
 
-/** Asks the group's coordinator, because a listing also omits groups that are hidden or whose broker is down. */
+/** Asks the group's coordinator, because a listing also omits the groups that are hidden from the user. */
 async function mayHaveOffsets(source: Cluster, copies: readonly GroupOffset[]): Promise<boolean> {
   const { group, topic, isShareGroup } = copies[0]!;
   try {

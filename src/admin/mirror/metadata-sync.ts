@@ -239,10 +239,21 @@ export class MetadataSync {
     for (const name of missing) this.#missingSinceMs.set(name, previous.get(name) ?? this.#checkedAtMs);
   }
 
-  async #withoutForeignQueues(topics: readonly TopicDefinition[], { notes }: SyncResult): Promise<TopicDefinition[]> {
+  async #withoutForeignQueues(
+    topics: readonly TopicDefinition[],
+    { notes, problems }: SyncResult,
+  ): Promise<TopicDefinition[]> {
     const { destination, localTopic } = this.#options;
     const added = topics.map(({ name }) => name).filter((name) => localTopic(name) === undefined);
-    const reserved = await topicsOfLocalQueues(destination, added, this.#foreignTopics());
+    const reserved = await topicsOfLocalQueues(destination, added, this.#foreignTopics()).catch((failure: unknown) => {
+      problems.push(`new topics wait until this cluster's queues are known: ${reasonOf(failure)}`);
+      return undefined;
+    });
+    // The sync continues for the existing topics, so that their ACLs are still revoked.
+    if (reserved === undefined) {
+      const unchecked = new Set(added);
+      return topics.filter(({ name }) => !unchecked.has(name));
+    }
     for (const name of reserved) notes.push(`${name} is not copied, because it would change a queue of this cluster`);
     return topics.filter(({ name }) => !reserved.has(name));
   }

@@ -9,10 +9,14 @@ export const listGroups = handler({
   api: LIST_GROUPS,
   access: 'byHandler',
 
-  async handle({ statesFilter: states, typesFilter: types }, context, broker) {
+  async handle({ statesFilter: states, typesFilter: types, asksCoverage }, context, broker) {
+    const coverage = asksCoverage ? broker.groups.coverage() : null;
     const groups = await broker.groups.list({ states, types });
-    if (mayDoToCluster(broker, context, AclOperation.DESCRIBE)) return { groups };
-    return { groups: groups.filter(({ groupId }) => mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) };
+    if (mayDoToCluster(broker, context, AclOperation.DESCRIBE)) return { groups, coverage };
+    return {
+      groups: groups.filter(({ groupId }) => mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)),
+      coverage,
+    };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode }),

@@ -13,7 +13,12 @@ export const listTransactions = handler({
   api: LIST_TRANSACTIONS,
   access: 'byHandler',
 
-  async handle({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }, context, broker) {
+  async handle(
+    { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern, asksCoverage },
+    context,
+    broker,
+  ) {
+    const coverage = asksCoverage ? broker.transactions.coverage() : null;
     const { transactions, unknownStates } = await broker.transactions.list({
       states: stateFilters,
       producerIds: producerIdFilters,
@@ -32,7 +37,7 @@ export const listTransactions = handler({
       transactionalIdPattern && mayMatch()
         ? await withMatchingId(visible, transactionalIdPattern, matcherFor(broker, context, 're2'))
         : visible;
-    return { unknownStateFilters: unknownStates, transactionStates };
+    return { unknownStateFilters: unknownStates, transactionStates, coverage };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode }),

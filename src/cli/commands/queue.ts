@@ -1,6 +1,6 @@
 /** `samsa queue`: lists queues, and lists, retries and discards their dead letters. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { listGroups } from '../../client/groups/groups.ts';
+import { listGroupsForDisplay } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
@@ -18,7 +18,7 @@ const TOPIC_LENGTH = 249;
 export async function listQueues({ cluster, output, stderr }: Session): Promise<number> {
   const rows = [];
   let exitCode: number = ExitCode.OK;
-  for (const { groupId: queue, type } of await listGroups(cluster)) {
+  for (const { groupId: queue, type } of await listGroupsForDisplay(cluster)) {
     if (type !== 'share') continue;
     try {
       rows.push({ queue, ...(await jobCounts(cluster, queue, await topicsOfQueue(cluster, queue))) });

@@ -6,7 +6,7 @@ import { listOffsetsOnce } from '../offsets.ts';
 import { shareOffsetsOfGroups } from '../share/share-offsets.ts';
 import { type CommittedOffset, offsetsOfGroups } from './committed-offsets.ts';
 import { describeGroups, type Member } from './descriptions.ts';
-import { consumerLags, type ListedGroup, listGroups, totalLag } from './groups.ts';
+import { consumerLags, type ListedGroup, listGroupsForDisplay, totalLag } from './groups.ts';
 
 export interface GroupSummary extends ListedGroup {
   /**
@@ -29,7 +29,7 @@ export function summarizeGroups(cluster: Cluster, topic?: string): Promise<Group
 }
 
 async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promise<GroupSummary[]> {
-  const listed = await listGroups(cluster);
+  const listed = await listGroupsForDisplay(cluster);
   const members = new Map<string, readonly Member[]>();
   const committed = new Map<string, readonly CommittedOffset[]>();
   const lags = new Map<string, readonly { readonly lag: number | null }[]>();

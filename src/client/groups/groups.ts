@@ -5,8 +5,10 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { LIST_GROUPS } from '../../../protocol/schema/16-list-groups.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
+import { type Listing, listCompletely } from '../coordinator-listing.ts';
 import { throwIfFailed } from '../errors.ts';
 import { totalOf } from '../log-dirs.ts';
 import { existing, listOffsets } from '../offsets.ts';
@@ -46,21 +48,28 @@ export interface Lag extends TopicPartition {
   readonly member: Member | undefined;
 }
 
+/** All groups that the user may describe. Retries, and finally rejects, while any group coordinator is unavailable. */
 export function listGroups(cluster: Cluster): Promise<ListedGroup[]> {
+  return cluster.retrying(() => listCompletely(cluster, GROUP_METADATA_TOPIC, 'groups', groupsAt));
+}
+
+/** Omits the groups of unavailable coordinators, so never conclude from it that a group does not exist. */
+export function listGroupsForDisplay(cluster: Cluster): Promise<ListedGroup[]> {
   return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);
     const lists = brokers.map(async ({ nodeId }) => groupsAt(await cluster.broker(nodeId), nodeId));
-    return (await Promise.all(lists)).flat();
+    return (await Promise.all(lists)).flatMap(({ items }) => items);
   });
 }
 
-async function groupsAt(link: BrokerLink, coordinator: number): Promise<ListedGroup[]> {
-  const response = await link.send(LIST_GROUPS, {});
+async function groupsAt(link: BrokerLink, coordinator: number): Promise<Listing<ListedGroup>> {
+  const response = await link.send(LIST_GROUPS, { asksCoverage: true });
   throwIfFailed(response, `ListGroups on broker ${coordinator}`);
-  return response.groups.map(({ groupId, groupType, groupState: state, protocolType }) => {
+  const items = response.groups.map(({ groupId, groupType, groupState: state, protocolType }) => {
     const type = groupType === '' ? 'classic' : groupType.toLowerCase();
     return { groupId, type, protocolType, state, coordinator };
   });
+  return { items, coverage: response.coverage };
 }
 
 /** Describes a group of any type. Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
@@ -73,7 +82,7 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
       if (found instanceof KafkaError) throw found;
       if (found !== undefined) return { ...found, coordinator };
     }
-    const listed = (await groupsAt(link, coordinator)).find((each) => each.groupId === groupId);
+    const listed = (await groupsAt(link, coordinator)).items.find((each) => each.groupId === groupId);
     if (listed === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
     return { groupId, coordinator, type: listed.type, state: listed.state, epoch: null, assignor: '', members: [] };
   });

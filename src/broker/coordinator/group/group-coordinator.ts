@@ -5,6 +5,7 @@
  */
 
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
@@ -340,6 +341,11 @@ export class GroupCoordinator implements Coordinator {
   async countWaiting(): Promise<number> {
     const outcomes = await Promise.allSettled(this.#runtime.readAll(({ state }) => state.classic.countWaiting()));
     return outcomes.reduce((sum, outcome) => sum + (outcome.status === 'fulfilled' ? outcome.value : 0), 0);
+  }
+
+  /** The partitions for which a `list` in the same turn is complete. */
+  coverage(): Coverage {
+    return this.#runtime.coverage();
   }
 
   /** The groups that this broker coordinates. */

@@ -4,6 +4,7 @@
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { notCoordinator } from './errors.ts';
 import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
@@ -104,6 +105,16 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
 
   readAll<T>(operation: ReadOperation<S, T>): Promise<T>[] {
     return this.#inOrder().map((runner) => runner.read(operation));
+  }
+
+  /** The partitions for which a `readAll` in the same turn is complete. */
+  coverage(): Coverage {
+    const { image, topic } = this.#options;
+    const caughtUp = this.#inOrder().filter((runner) => runner.isCaughtUp);
+    return {
+      numPartitions: image().topicsByName.get(topic)?.partitions.size ?? 0,
+      partitions: caughtUp.map(({ partition }) => partition.partition),
+    };
   }
 
   /**

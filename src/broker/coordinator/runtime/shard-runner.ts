@@ -78,6 +78,8 @@ interface Live<S, R> {
   readonly background: ShardBackground<R>;
   /** The append pipeline, or null until the partition has been loaded. */
   pipeline: AppendPipeline<R> | null;
+  /** The log end offset at the time of loading. */
+  loadedOffset: number;
   stopListening: () => void;
 }
 
@@ -101,6 +103,12 @@ export class ShardRunner<S extends Shard<R>, R> {
 
   get state(): ShardState {
     return this.#state;
+  }
+
+  /** Whether reads see all that earlier leaders committed. A new leader's high watermark may lag behind theirs. */
+  get isCaughtUp(): boolean {
+    const live = this.#live;
+    return this.#state === 'ACTIVE' && live?.pipeline != null && live.pipeline.committedOffset >= live.loadedOffset;
   }
 
   get leaderEpoch(): number {
@@ -314,7 +322,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     const timers = new ShardTimers<R>(clock, ledger, execute);
     const background = new ShardBackground<R>(scheduler, logger, ledger, execute);
     const shard = buildShard({ partition, registry, ledger, timers, background, clock, image, logger });
-    return { shard, registry, ledger, timers, background, pipeline: null, stopListening: () => {} };
+    return { shard, registry, ledger, timers, background, pipeline: null, loadedOffset: 0, stopListening: () => {} };
   }
 
   #activate(live: Live<S, R>, { nextOffset }: LoadSummary): void {
@@ -340,6 +348,7 @@ export class ShardRunner<S extends Shard<R>, R> {
       onOutOfSync: () => this.#reload(),
     });
     live.pipeline = pipeline;
+    live.loadedOffset = nextOffset;
     live.stopListening = writer.onHighWatermark(this.partition, (highWatermark) =>
       this.#enqueue(() => pipeline.onHighWatermark(highWatermark)),
     );

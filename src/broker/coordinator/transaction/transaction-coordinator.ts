@@ -3,6 +3,7 @@
  * `KafkaError` if the whole request fails.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../common/config/system-topics.ts';
@@ -181,6 +182,11 @@ export class TransactionCoordinator implements Coordinator {
     return this.#decide('end-transaction', request.transactionalId, (transaction, context) =>
       endTransaction(transaction, request, context),
     );
+  }
+
+  /** The partitions for which a `list` in the same turn is complete. */
+  coverage(): Coverage {
+    return this.#runtime.coverage();
   }
 
   /** Lists the transactional IDs that this broker coordinates. */

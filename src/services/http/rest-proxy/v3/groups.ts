@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
-import { findGroup, type Group, type Lag, lagsOf, listGroups } from '../../../../client/groups/groups.ts';
+import { findGroup, type Group, type Lag, lagsOf, listGroupsForDisplay } from '../../../../client/groups/groups.ts';
 import type { HttpContext } from '../../context.ts';
 import { RestError } from '../rest-error.ts';
 import type { Resource } from './resource.ts';
@@ -21,7 +21,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const scope = await Scope.of(context, request);
     const { cluster } = scope.client;
     const data = [];
-    for (const { groupId, type } of await listGroups(cluster)) {
+    for (const { groupId, type } of await listGroupsForDisplay(cluster)) {
       // Skip other group types, because the REST Proxy API can represent only classic and consumer groups.
       if (type !== 'classic' && type !== 'consumer') continue;
       data.push(groupResource(scope, await findGroup(cluster, groupId)));
