@@ -47,11 +47,14 @@ export function ownerKey(client: string): string {
   return client.length <= MAX_OWNER_LENGTH ? client : createHash('sha256').update(client).digest('base64');
 }
 
+const UNITS = ['messages', 'bytes'] as const;
 const nothing = (): Amount => ({ messages: 0, bytes: 0 });
 
 /** The usage of one scheduler partition. */
 export class Usage {
   readonly total = nothing();
+  /** For each unit, the payer that held the most when it was last charged. */
+  readonly largest = { messages: '', bytes: '' };
   readonly #payers = new Map<string, Amount>();
   readonly #accounts = new Map<string, Account>();
   readonly #numbered = new Map<number, Account>();
@@ -98,6 +101,9 @@ export class Usage {
       amount.messages += messages;
       amount.bytes += bytes;
     }
+    for (const unit of UNITS) {
+      if (ofPayer[unit] > (this.#payers.get(this.largest[unit])?.[unit] ?? 0)) this.largest[unit] = account.payer;
+    }
     if (account.messages > 0) return;
     this.#accounts.delete(keyOf(account));
     this.#numbered.delete(account.number);
@@ -137,24 +143,29 @@ export function refusalOf(
   isAppended: boolean,
 ): string | null {
   const shares = isAppended ? APPENDED_SHARES : SHARES;
-  for (const unit of ['messages', 'bytes'] as const) {
+  for (const unit of UNITS) {
     const sum = (amountOf: (usage: Usage) => Amount | undefined): number =>
       usages.reduce((all, usage) => all + (amountOf(usage)?.[unit] ?? 0), 0);
     const limit = limits[unit];
-    const total = sum((usage) => usage.total);
+    let total = sum((usage) => usage.total);
+    // After a failover, a payer holds the shares that it had on several brokers. Others must not pay for that excess.
+    const share = SHARES.owner * limit;
+    for (const other of new Set(total > share ? usages.map(({ largest }) => largest[unit]) : [])) {
+      if (other !== payer) total -= Math.max(0, sum((usage) => usage.of(other)) - share);
+    }
     const held = payer === '' ? 0 : sum((usage) => usage.of(payer));
     const isOverShare =
       held > 0 &&
       (held >= shares.owner * (limit - (total - held)) ||
         (payer !== COPIES && sum((usage) => usage.of(payer, topicId)) >= shares.topic * limit));
     if (total < shares.total * limit && !isOverShare) continue;
-    const share =
+    const rule =
       payer === COPIES
         ? 'Restores and mirrors together may have three quarters of what others leave'
         : 'One user may have three quarters of what others leave, and half of the limit for one topic';
     const producers =
       unit === 'messages' ? `, and counts ${ENTRY_WEIGHT} for each recent idempotent producer of a partition` : '';
-    return `too many scheduled messages: a broker holds at most ${limit} ${unit}${producers}. ${share}. Cancel some, or raise samsa.scheduler.max.${unit}`;
+    return `too many scheduled messages: a broker holds at most ${limit} ${unit}${producers}. ${rule}. Cancel some, or raise samsa.scheduler.max.${unit}`;
   }
   return null;
 }
