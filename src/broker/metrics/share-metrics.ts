@@ -49,6 +49,12 @@ const OF_PARTITIONS: readonly Family<SharePartition>[] = [
     'Records currently acquired by a member',
     counting(({ deliveryState }) => deliveryState === RecordState.ACQUIRED),
   ],
+  [
+    gauge,
+    'samsa_share_archiving_records',
+    'Records waiting for their dead letter to be written',
+    counting(({ deliveryState }) => deliveryState === RecordState.ARCHIVING),
+  ],
 ];
 
 const OF_GROUPS: readonly Family<ShareGroup['deadLetters']>[] = [
@@ -78,7 +84,7 @@ export async function shareMetrics({
   slices,
 }: Pick<ObservedParts, 'shares' | 'slices'>): Promise<MetricFamily[]> {
   const { sessions, ports } = shares;
-  const { acknowledged, loads, loadMs, evictions, expiredFetches } = ports.stats;
+  const { acknowledged, loads, loadMs, evictions, expiredFetches, droppedDeadLetters } = ports.stats;
   const groups = [...shares.groups];
   const samples = OF_PARTITIONS.map((): Sample[] => []);
   for (const share of groups.flatMap(({ partitions }) => [...partitions.values()])) {
@@ -99,6 +105,11 @@ export async function shareMetrics({
       'kafka_server_delayedsharefetchmetrics_expires_total',
       'Delayed share fetches that expired',
       expiredFetches,
+    ),
+    counter(
+      'samsa_share_dropped_dead_letters_total',
+      'Records that were archived without a dead letter, because the dead-letter topic is missing or rejects them',
+      droppedDeadLetters,
     ),
     counter(
       'kafka_server_sharegroupmetrics_recordacknowledgements_total',

@@ -38,6 +38,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     buffers,
     excerptFor: excerptsBy(executor, config.samsaMaxDecompressedBatchBytes),
   };
+  const stats = new ShareStats();
   const deadLetters: DeadLetterPorts = {
     ...reading,
     image,
@@ -46,6 +47,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     executor,
     budget: new DeadLetterBudget(clock),
     warn,
+    stats,
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient, { connection: 'dead letters' }),
   };
@@ -60,7 +62,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       timeSearches,
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
-      stats: new ShareStats(),
+      stats,
       runs: new FairPool(config.samsaCoordinatorMaxStateBytes / STATE_BYTES_PER_RUN),
       errors: new FairPool(config.samsaCoordinatorMaxStateBytes * ERRORS_FRACTION),
       lookups: new KeyedMutex(),

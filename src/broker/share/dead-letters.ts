@@ -19,9 +19,9 @@ import {
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
-import { retry } from '../../common/async/retry.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
+import { count } from '../../common/collections/wording.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
@@ -42,6 +42,18 @@ const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
 const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** The delays between retries, which match Kafka's backoff. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
+const MAX_RETRY_DELAY_MS = 16_000;
+/** Most leader changes complete before this many retries. */
+const FIRST_LOGGED_RETRY = 3;
+/**
+ * Errors that can pass although clients do not retry them. For example, a topic cannot be created while too few brokers
+ * are running.
+ */
+const ALSO_TRANSIENT: readonly ErrorName[] = [
+  'UNKNOWN_SERVER_ERROR',
+  'BROKER_NOT_AVAILABLE',
+  'INVALID_REPLICATION_FACTOR',
+];
 /**
  * Limits on the number of records and bytes in one dead-letter batch, so that building a batch does not block the event
  * loop.
@@ -73,6 +85,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly executor: Executor;
   readonly budget: DeadLetterBudget;
   readonly warn: SharePorts['warn'];
+  readonly stats: SharePorts['stats'];
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
    */
@@ -88,15 +101,15 @@ export interface DeadLetterPorts extends FetchPorts {
 }
 
 /**
- * Writes records to the group's dead-letter topic, and resolves when all of them are committed. Rejects with a
- * `KafkaError` that explains why the topic could not be written to.
+ * Writes records to the group's dead-letter topic, and resolves when each of them is committed or has been dropped
+ * because of a permanent error. Transient errors are retried without a limit (ADR 0152). Rejects once `signal` is aborted.
  */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { group, partition, signal } = dead;
   const { budget, clock } = ports;
   const progress = { client: group.client, offset: 0, readsFrom: 0 };
   // Wait only between the parts, when no memory is reserved.
-  for (let failedReads = 0; progress.offset !== END; ) {
+  for (let failedReads = 0, failedWrites = 0; progress.offset !== END; ) {
     const pauseMs = budget.pauseMs(progress.client);
     if (pauseMs > 0) {
       const reason = "its user's dead letters take much more space than their originals";
@@ -108,8 +121,8 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     // marked for archiving.
     if (deadLetters === undefined) return;
     const { topic, copiesRecords } = deadLetters;
-    await withRetries(() => prepareTopic(topic, ports), signal, clock);
-    const attempt = () => {
+    const attempt = async () => {
+      await prepareTopic(topic, ports);
       const maxBytes = ports.maxMessageBytes(topic);
       // No two writes of the largest size fit in the budget together, but smaller ones can pass.
       const bytes = MAX_BYTES + (copiesRecords ? Math.min(maxBytes, MAX_ORIGINAL_BYTES) : 0);
@@ -117,16 +130,44 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       return budget.reserve(progress.client, bytes, signal, () => writePart(dead, progress, target, ports));
     };
     const { offset } = progress;
-    const isReadable = await withRetries(attempt, signal, clock);
+    const outcome = await attempt().catch(toKafkaError);
+    signal.throwIfAborted();
+    if (progress.offset !== offset) failedReads = failedWrites = 0;
+    if (outcome instanceof KafkaError && !isRetriable(outcome.error) && !ALSO_TRANSIENT.includes(outcome.error)) {
+      const rest = dead.runs.map((run) => Math.max(0, run.lastOffset + 1 - Math.max(run.firstOffset, progress.offset)));
+      return drop(
+        dead,
+        rest.reduce((sum, each) => sum + each, 0),
+        outcome,
+        ports,
+      );
+    }
     if (progress.offset !== END) dead.checkState();
-    if (progress.offset !== offset) failedReads = 0;
-    if (isReadable) continue;
-    const delayMs = RETRY_DELAYS_MS[failedReads++];
-    const { localStartOffset } = partition.log;
-    if (delayMs !== undefined) await sleep(clock, delayMs, signal);
-    // The remaining records of that storage tier are dead-lettered without key or value.
-    else progress.readsFrom = progress.offset < localStartOffset ? localStartOffset : END;
+    if (outcome instanceof KafkaError) {
+      const records = `records of ${partition.name} in share group ${group.id}`;
+      if (failedWrites >= FIRST_LOGGED_RETRY)
+        ports.warn('late dead letters', `cannot dead-letter ${records}, will retry: ${outcome.message}`);
+      await sleep(clock, RETRY_DELAYS_MS[failedWrites++] ?? MAX_RETRY_DELAY_MS, signal);
+    } else if (!outcome) {
+      const delayMs = RETRY_DELAYS_MS[failedReads++];
+      const { localStartOffset } = partition.log;
+      if (delayMs !== undefined) await sleep(clock, delayMs, signal);
+      // The remaining records of that storage tier are dead-lettered without key or value.
+      else progress.readsFrom = progress.offset < localStartOffset ? localStartOffset : END;
+    }
   }
+}
+
+/** Reports records that are archived without a dead letter, as in Kafka. */
+function drop(
+  { group, partition, runs }: DeadRecords,
+  records: number,
+  { message }: KafkaError,
+  ports: DeadLetterPorts,
+): void {
+  ports.stats.droppedDeadLetters += records;
+  const which = `${count(records, 'record')} of ${partition.name} from offsets ${runs[0]!.firstOffset} to ${runs.at(-1)!.lastOffset}`;
+  ports.warn('dead letters', `share group ${group.id} is archiving ${which} without dead-lettering: ${message}`);
 }
 
 const END = Number.POSITIVE_INFINITY;
@@ -394,14 +435,10 @@ async function sendOrSplit(...args: Parameters<typeof send>): Promise<number> {
   try {
     return await send(...args);
   } catch (thrown) {
-    const { error, message } = toKafkaError(thrown);
-    if (!OF_CONTENT.includes(error)) throw thrown;
+    const failure = toKafkaError(thrown);
+    if (!OF_CONTENT.includes(failure.error)) throw thrown;
     if (letters.length === 1) {
-      const record = `a record of ${dead.partition.name}`;
-      ports.warn(
-        'dead letters',
-        `share group ${dead.group.id} is archiving ${record} without dead-lettering it: ${message}`,
-      );
+      drop(dead, 1, failure, ports);
       return 0;
     }
     let bytes = 0;
@@ -433,7 +470,8 @@ async function send(
   const batch = packed.length < plain.length ? bufferOf(packed) : plain;
   const counts = dead.group.deadLetters;
   const topic = ports.image().topicsByName.get(name);
-  if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);
+  // The next attempt creates the topic again if it may.
+  if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `the topic ${name} was deleted`);
   const partition = dead.partition.topicPartition.partition % topic.partitions.size;
   counts.requests++;
   try {
@@ -444,13 +482,4 @@ async function send(
   }
   counts.records += letters.length;
   return batch.length;
-}
-
-function withRetries<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
-  const delayMs = (thrown: unknown, retries: number): number => {
-    const ms = RETRY_DELAYS_MS[retries];
-    if (ms === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;
-    return ms;
-  };
-  return retry(clock, work, delayMs, signal);
 }

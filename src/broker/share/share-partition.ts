@@ -459,8 +459,8 @@ export class SharePartition {
   }
 
   /**
-   * Writes the records to the dead-letter topic and then archives them. As in Kafka, they are archived even if that
-   * write fails.
+   * Writes the records to the dead-letter topic and then archives them. Until then they stay in the window, whose size
+   * limits how many can wait.
    */
   async #archive(runs: readonly Run[], archiving: AbortController): Promise<void> {
     const { group, partition } = this;
@@ -471,10 +471,9 @@ export class SharePartition {
       const checkState = () => this.#writeLater([]);
       await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal, checkState });
     } catch (thrown) {
-      if (this.#failure !== undefined) return;
-      const records = `records of ${partition.name} starting at offset ${runs[0]!.firstOffset}`;
-      const message = `share group ${group.id} is archiving ${records} without dead-lettering them: ${toKafkaError(thrown).message}`;
-      this.#ports.warn('dead letters', message);
+      // The records stay in the stored state as archiving, so the next load writes their letters.
+      this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', toKafkaError(thrown).message, { cause: thrown }));
+      return;
     }
     this.#inTurn(() => {
       this.#archiving = undefined;

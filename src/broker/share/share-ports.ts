@@ -42,7 +42,7 @@ export interface SharePorts extends FetchPorts {
   readonly lookups: KeyedMutex;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
-  /** Resolves when the records are in the group's dead-letter topic. Rejects if all attempts fail. */
+  /** Resolves when the records are in the group's dead-letter topic, or can never be. Rejects if it is aborted. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
@@ -79,4 +79,6 @@ export class ShareStats {
   evictions = 0;
   /** The number of fetches that timed out while waiting for records. */
   expiredFetches = 0;
+  /** The number of records that were archived without their dead letter, because of a permanent error. */
+  droppedDeadLetters = 0;
 }

@@ -304,6 +304,51 @@ it('a new partition leader finishes writing the dead letters that the previous l
     expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['job']);
   }));
 
+/** Makes dead-letter writes fail until the returned function is called. */
+function failWrites(failure: Error): () => void {
+  const original = BrokerClient.prototype.send;
+  const send = vi.spyOn(BrokerClient.prototype, 'send');
+  send.mockImplementation(function (this: BrokerClient, brokerId, api, body) {
+    return api[0].name === 'ProduceRequest' ? Promise.reject(failure) : original.call(this, brokerId, api, body);
+  });
+  onTestFinished(() => send.mockRestore());
+  return () => send.mockRestore();
+}
+
+it.each([new ConnectionError('planted'), new KafkaError('UNKNOWN_SERVER_ERROR', 'planted')])(
+  'a dead letter is written after a long outage, even if its worker has left (%s)',
+  (failure) =>
+    Scene.of({ group: COPYING }, async (scene) => {
+      await scene.createTopic(DLQ, ENABLED);
+      await scene.produce(1);
+      const a = await scene.member();
+      await a.take();
+      const recover = failWrites(failure);
+      await a.acknowledge({ 0: [[0, 0, REJECT]] }, { shareSessionEpoch: -1 });
+      await scene.world.sleep(400_000);
+      expect(await scene.completed()).toBe(0);
+      recover();
+      await scene.world.sleep(20_000);
+      expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['job']);
+      expect(await scene.completed()).toBe(1);
+    }),
+);
+
+it('records that wait for their dead letters stop delivery at the window limit, until the topic is removed from the group', () =>
+  Scene.of({ group: { ...GROUP, 'share.partition.max.record.locks': '100' } }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(100, 1);
+    const a = await scene.member();
+    await a.take();
+    failWrites(new ConnectionError('planted'));
+    await a.say([0, 99, REJECT]);
+    await scene.world.sleep(100_000);
+    expect(await a.take()).toBe('');
+    await scene.configure({ 'errors.deadletterqueue.topic.name': '' });
+    await scene.world.sleep(20_000);
+    expect(await a.take()).toContain('100');
+  }));
+
 it.each([
   { failsMs: 5000, value: 'job' },
   { failsMs: 40_000, value: 'null' },
@@ -376,6 +421,26 @@ it.each([
     expect(await scene.completed()).toBe(1);
   }),
 );
+
+it('dropped dead letters are counted, also after their worker has left', async () => {
+  const scenes: Scene[] = [];
+  await Scene.of({ group: GROUP }, async (scene) => {
+    scenes.push(scene);
+    await scene.createTopic(DLQ);
+    await scene.produce(3);
+    const a = await scene.member();
+    await a.take();
+    await a.acknowledge({ 0: [[0, 2, REJECT]] }, { shareSessionEpoch: -1 });
+    await scene.world.sleep(1000);
+  });
+  const { world } = scenes[0]!;
+  let dropped: unknown;
+  void world.broker.metrics().then((families) => {
+    dropped = [...families.find(({ name }) => name === 'samsa_share_dropped_dead_letters_total')!.samples][0]?.value;
+  });
+  // Collecting metrics takes both real time, for a lazy import, and virtual time.
+  await expect.poll(() => world.time.finish(world.sleep(1), 1000).then(() => dropped)).toBe(3);
+});
 
 it("the broker does not create another queue's topic of resolved letters for dead letters", () => {
   // Apache Kafka accepts this config, so a broker can find it in the metadata.
