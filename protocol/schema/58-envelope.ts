@@ -1,4 +1,4 @@
-import { api, bytes, int16, int64 } from './table.ts';
+import { api, bytes, int16, int64, nestedMessage } from './table.ts';
 
 export const ENVELOPE = api({
   name: 'Envelope',
@@ -12,7 +12,7 @@ export const ENVELOPE = api({
     clientHostAddress: bytes('0+'),
   },
   response: {
-    responseData: bytes('0+', { nullable: '0+', default: null }),
+    responseData: nestedMessage('0+', { nullable: '0+', default: null }),
     errorCode: int16('0+'),
     /**
      * Samsa extension. The metadata log offset that a broker must reach in order to see the changes made by the

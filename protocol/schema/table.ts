@@ -106,6 +106,8 @@ export const string = scalar<string>('string');
 /** A UUID as Kafka prints it: 22 characters of base64url. */
 export const uuid = scalar<string>('uuid');
 export const bytes = scalar<Buffer>('bytes');
+/** Bytes that can be encoded from the parts of another message, without copying them. */
+export const nestedMessage = scalar<Buffer, Buffer | readonly MessagePart[]>('bytes');
 export const records = scalar<Buffer, Buffer | readonly MessagePart[]>('records');
 
 type ScalarOut = {

@@ -244,25 +244,21 @@ export class Writer {
     this.text(value, compact);
   }
 
-  bytes(value: Buffer, compact: boolean): void {
-    this.#bytesLength(value.length, compact);
-    this.raw(value);
-  }
-
-  records(value: Buffer | readonly MessagePart[], compact: boolean): void {
-    if (Buffer.isBuffer(value)) {
-      this.recordBytes += value.length;
-      this.bytes(value, compact);
+  bytes(value: Buffer | readonly MessagePart[], compact: boolean): void {
+    this.#bytesLength(sizeOf(value), compact);
+    if (!isParts(value)) {
+      this.raw(value);
       return;
     }
-    let size = 0;
-    for (const part of value) size += part.length;
-    this.recordBytes += size;
-    this.#bytesLength(size, compact);
     for (const part of value) {
       if (Buffer.isBuffer(part)) this.raw(part);
       else this.#appendPart(part);
     }
+  }
+
+  records(value: Buffer | readonly MessagePart[], compact: boolean): void {
+    this.recordBytes += sizeOf(value);
+    this.bytes(value, compact);
   }
 
   #bytesLength(size: number, compact: boolean): void {
@@ -323,4 +319,15 @@ export function uvarintSize(value: number): number {
   if (value < 0x200000) return 3;
   if (value < 0x10000000) return 4;
   return 5;
+}
+
+function isParts(value: Buffer | readonly MessagePart[]): value is readonly MessagePart[] {
+  return Array.isArray(value);
+}
+
+function sizeOf(value: Buffer | readonly MessagePart[]): number {
+  if (!isParts(value)) return value.length;
+  let size = 0;
+  for (const part of value) size += part.length;
+  return size;
 }

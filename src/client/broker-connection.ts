@@ -8,7 +8,12 @@ import { type Decoded, type Encodable, type Message, versionRange } from '../../
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Scheduler } from '../common/async/scheduler.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
-import { ClientSocket, ConnectionError, type ReceivingMemory } from '../common/net/client-socket.ts';
+import {
+  ClientSocket,
+  ConnectionError,
+  type ReceivingMemory,
+  type ReceivingTurn,
+} from '../common/net/client-socket.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { Network, Pace } from '../common/platform/network/network.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
@@ -59,11 +64,15 @@ export interface ClientPorts {
   readonly throttles?: Throttles;
   /** Provides receive buffers for high-throughput connections. */
   readonly memory?: ReceivingMemory;
+  /** Limits how many large responses are received at once. */
+  readonly receivingTurn?: ReceivingTurn;
   /** A larger response closes the connection. Default: 256 MiB. */
   readonly maxResponseBytes?: number;
   /** Set if the brokers are not trusted. */
   readonly guard?: ResponseGuard | undefined;
 }
+
+export type ReceivingPorts = Pick<ClientPorts, 'memory' | 'receivingTurn'>;
 
 /** Limits what a client accepts from its brokers, on all its connections together. */
 export interface ResponseGuard {
@@ -146,7 +155,15 @@ export class BrokerConnection {
   static async open(
     address: Address,
     config: ConnectionConfig,
-    { clock, random, network = nodeNetwork, memory, guard, maxResponseBytes = MAX_RESPONSE_BYTES }: ClientPorts,
+    {
+      clock,
+      random,
+      network = nodeNetwork,
+      memory,
+      receivingTurn,
+      guard,
+      maxResponseBytes = MAX_RESPONSE_BYTES,
+    }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
     const pace = guard?.pace.bind(guard);
@@ -159,6 +176,7 @@ export class BrokerConnection {
         connectTimeoutMs,
         maxFrameBytes: maxResponseBytes,
         memory,
+        receivingTurn,
         onBuffered: guard?.buffered.bind(guard),
         pace,
       });
@@ -176,6 +194,11 @@ export class BrokerConnection {
 
   get isClosed(): boolean {
     return this.#socket.isClosed;
+  }
+
+  /** The IP address of this end of the connection. */
+  get localAddress(): string | undefined {
+    return this.#socket.localAddress;
   }
 
   /** The highest version that both sides support; undefined if there is none. */

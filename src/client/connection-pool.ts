@@ -2,7 +2,8 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { BrokerConnection } from './broker-connection.ts';
 
 /** A network connection to a broker, or a link to the in-process broker. */
-export type BrokerLink = Pick<BrokerConnection, 'isClosed' | 'send' | 'versionOf' | 'close'>;
+export type BrokerLink = Pick<BrokerConnection, 'isClosed' | 'send' | 'versionOf' | 'close'> &
+  Partial<Pick<BrokerConnection, 'localAddress'>>;
 
 /** Far above the size of any cluster. It bounds the connections to one that keeps advertising new addresses. */
 const MAX_CONNECTIONS = 1000;

@@ -14,7 +14,7 @@ import { isPromise } from '../../common/async/sync-promise.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
-import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
+import { contextWithin, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
 import { isForwardable } from '../handlers/table.ts';
 import { ASSURED_ELEMENTS, DecodedMemory } from './decoded-memory.ts';
 import { SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
@@ -304,8 +304,15 @@ export class Dispatcher<Context extends ServingContext> {
     const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
     const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
     const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    if (this.#broker.listenerType === 'broker') {
+      // The connection serves one HTTP user, who pays for its requests and responses instead of the forwarding broker.
+      running.connection = context.connection;
+      context.connection?.admit(poolClientOf(context));
+    }
     try {
       if (refusal !== undefined) throw refusal;
+      const admission = running.admission();
+      if (admission !== undefined) await admission;
       return (await running.encode(await running.handle())) ?? [];
     } catch (failure) {
       // Rethrow NOT_CONTROLLER so that the forwarding broker retries with the new controller. The client never sees

@@ -1,5 +1,7 @@
+import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
+import { BrokerConnection, type ClientPorts, type ReceivingPorts } from '../../client/broker-connection.ts';
+import type { OpenBroker } from '../../client/cluster.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
 import { Throttles } from '../../client/throttles.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -16,6 +18,7 @@ import { poolClientOf } from '../handlers/request-context.ts';
 import { brokerHandlers } from '../handlers/table.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
+import type { UserConnections } from '../peers/user-connections.ts';
 import { servedApis } from './dispatcher.ts';
 import { introduce } from './request-context.ts';
 
@@ -29,7 +32,7 @@ export interface LocalClientOptions extends Pick<ClientPorts, 'unpackingTurn'> {
   readonly listenerName?: string;
   /**
    * The address and port of the remote client on whose behalf requests are made, such as an HTTP caller. Defaults to
-   * this machine.
+   * this machine. A remote client is charged for its connections to other brokers.
    */
   readonly clientHost?: string;
   readonly clientPort?: number;
@@ -50,6 +53,7 @@ export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 
   readonly excerptFor: ExcerptFor;
   readonly scheduler: Scheduler;
   readonly brokerClient: BrokerClient;
+  readonly userConnections: UserConnections;
   readonly tracing?: Tracing | undefined;
 }
 
@@ -80,7 +84,20 @@ export class LocalClients {
     const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
     const { address, ...listener } = this.#listener(options.listenerName);
     const closed = new AbortController();
+    // Each connection that waits to be opened adds a listener.
+    setMaxListeners(0, closed.signal);
     const excerpt = excerptFor({ client: poolClientOf(user), signal: closed.signal });
+    const isDirect = listener.securityProtocol === 'PLAINTEXT' && user.principal.name === ANONYMOUS.name;
+    const openOther: OpenBroker = (other, clientConfig, ports) => {
+      const connect = (receiving?: ReceivingPorts) =>
+        isDirect
+          ? BrokerConnection.open(other, clientConfig, { ...ports, ...receiving })
+          : brokerClient.connectAs(user, other, listener.listenerName, receiving);
+      if (options.clientHost === undefined) return connect();
+      const listenerName = isDirect ? listener.listenerName : config.interBrokerListenerName;
+      const route = { client: poolClientOf(user), address: other, listenerName, signal: closed.signal };
+      return this.#options.userConnections.open(route, connect);
+    };
     const client = new LocalClient({
       clientId,
       clock,
@@ -95,10 +112,7 @@ export class LocalClients {
       throttles: this.throttles.of(user.principal.name).of(clientId),
       address,
       newestVersions: this.#newestVersions,
-      openOther:
-        listener.securityProtocol === 'PLAINTEXT' && user.principal.name === ANONYMOUS.name
-          ? BrokerConnection.open
-          : (other) => brokerClient.connectAs(user, other, listener.listenerName),
+      openOther,
       serve: principal === undefined ? serve : servedAs(principal, serve),
       identity: { ...listener, clientHost, clientPort },
       maxRequestBytes: config.socketRequestMaxBytes,

@@ -134,8 +134,8 @@ function codecOf(message: Message, version: number, known: (Codec | undefined)[]
 export class RunningRequest<Context extends ServingContext> {
   /** Notified of the outcome, if the dispatcher has observers. */
   observed: ObservedRequest | undefined = undefined;
-  /** Undefined for a forwarded request, whose response is charged by the broker that sends it to the client. */
-  connection: Connection | undefined = undefined;
+  /** Undefined for a request forwarded to the controller, whose response is charged by the broker that sends it to the client. */
+  connection: Pick<Connection, 'close'> | undefined = undefined;
   #wrapped: ((request: Request) => Handled) | undefined = undefined;
   readonly #served: Served<Context>;
   readonly #header: RequestHeader;
@@ -177,15 +177,22 @@ export class RunningRequest<Context extends ServingContext> {
 
   /** Runs the request. If this method throws or rejects, the connection is closed. */
   serve(): ReturnType<FrameHandler> {
-    const { copiesState, memory } = this.#served;
-    const client = copiesState ? this.#chargedClient() : undefined;
-    if (client === undefined || !memory.isBusy(client)) return this.#serve();
-    this.#context.holdNextRequest();
-    this.#context.quota?.suspend();
-    return memory.admit(client, this.#context.discardSignal()).then(
+    const admission = this.admission();
+    if (admission === undefined) return this.#serve();
+    return admission.then(
       () => this.#serve(),
       (failure) => this.failed(failure),
     );
+  }
+
+  /** Resolves when the client has room for a response that copies the broker's state. Undefined if it need not wait. */
+  admission(): Promise<void> | undefined {
+    const { copiesState, memory } = this.#served;
+    const client = copiesState ? this.#chargedClient() : undefined;
+    if (client === undefined || !memory.isBusy(client)) return undefined;
+    this.#context.holdNextRequest();
+    this.#context.quota?.suspend();
+    return memory.admit(client, this.#context.discardSignal());
   }
 
   #serve(): ReturnType<FrameHandler> {

@@ -95,6 +95,7 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
   const options = {
     // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
     client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
+    isForwarded: context.isForwarded,
     maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
     maxRoomWaitMs: request.maxWaitMs > 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : MAX_ROOM_WAIT_MS,
     minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),

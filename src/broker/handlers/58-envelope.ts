@@ -3,7 +3,6 @@
 import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
-import { inMemory } from '../../../protocol/wire/message-part.ts';
 import { decodePrincipal, type Principal } from '../../common/security/principal.ts';
 import { handler } from './handler.ts';
 import { contextWithin } from './request-context.ts';
@@ -20,9 +19,9 @@ export const envelope = handler({
     const principal = principalOf(requestPrincipal);
     const clientHost = `/${addressOf(clientHostAddress)}`;
     const forwarded = contextWithin(context, { principal, clientHost, isForwarded: true });
-    const response = await broker.dispatchForwarded(requestData, forwarded);
+    const responseData = await broker.dispatchForwarded(requestData, forwarded);
     const metadataOffset = (broker.quorum.highWatermark ?? 0) - 1;
-    return { errorCode: ErrorCode.NONE, responseData: Buffer.concat(inMemory(response)), metadataOffset };
+    return { errorCode: ErrorCode.NONE, responseData, metadataOffset };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode, responseData: null }),

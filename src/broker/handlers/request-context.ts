@@ -28,6 +28,8 @@ export interface RequestContext {
   readonly securityProtocol: SecurityProtocol;
   readonly principal: Principal;
   readonly session: ClientSession;
+  /** Lets the dispatcher charge an envelope's connection to the user in it. Handlers do not use it. */
+  readonly connection?: { admit(client: string): void; close(reason: string): void };
   /**
    * Whether another broker forwarded this request on the client's behalf. The other fields still describe the original
    * client.

@@ -29,6 +29,7 @@ import { MirrorWatch } from '../mirroring/watch.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
+import { UserConnections } from '../peers/user-connections.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
@@ -88,7 +89,7 @@ export async function openBroker(
   const fetchers = openFetchers(node.ports, parts);
   running.add('fetchers', () => fetchers.close());
   parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
-  const localClients: LocalClients = openLocalClients(node.ports, parts, apis, tracing);
+  const localClients: LocalClients = openLocalClients(node, parts, apis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
   await node.unlessAborted(parts.life.unfence());
@@ -256,11 +257,20 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 }
 
 function openLocalClients(
-  { config, clock, random, network, scheduler, executor, loggers }: BrokerPorts,
-  { advertisedListeners, brokerClient, logs }: Parts,
+  node: OpenNode,
+  { advertisedListeners, brokerClient, logs, metadata }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
 ): LocalClients {
+  const { config, view, fs, clock, livenessClock, random, network, scheduler, executor, loggers } = node.ports;
+  const userConnections = new UserConnections({
+    clock: livenessClock,
+    limits: () => connectionLimits(view.current()),
+    creationRate: (ip) => node.parts.quotas.connectionRate(ip),
+    brokerCount: () => metadata.image().brokers.size,
+    maxDescriptors: fs.maxDescriptors,
+    maxHttpConnections: config.httpMaxConnections,
+  });
   const onCorruption: ClientPorts['onCorruption'] = (brokerId, partition, offset) => {
     if (brokerId === config.nodeId) logs.get(partition)?.reportCorruption(offset);
   };
@@ -271,7 +281,7 @@ function openLocalClients(
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
   const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
-  const ports = { clock, random, network, scheduler, tracing, excerptFor, onCorruption, onOversized };
+  const ports = { clock, random, network, scheduler, tracing, excerptFor, onCorruption, onOversized, userConnections };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

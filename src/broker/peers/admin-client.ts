@@ -38,7 +38,8 @@ export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, 
     bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
   };
   const { clientId, requestTimeoutMs } = settings;
-  return openClient(ports, settings, nodeConnections.to(listener, { clientId, requestTimeoutMs }));
+  const connect = nodeConnections.to(listener, { clientId, requestTimeoutMs });
+  return openClient(ports, settings, (address) => connect(address));
 }
 
 /**

@@ -12,6 +12,8 @@ export const THIS_BROKER = 'this broker';
 const FOLLOWERS_RESERVE = 1 / 8;
 /** A fetch can always return a first batch of this size. The tail cache holds none that is larger. */
 const ASSURED_BATCH_BYTES = 2 * 1024 ** 2;
+/** Less for forwarded fetches, because their broker leaves responses unread until it has room for them (ADR 0152). */
+const ASSURED_FORWARDED_BYTES = 32 * 1024;
 
 /** Thrown by `FetchMemory.admitBatch`. The read can be repeated once the client has received its other responses. */
 export class NoRoomForBatch extends Error {}
@@ -26,7 +28,7 @@ export class FetchMemory {
   readonly #limitBytes: number;
   readonly #shares: FairMemory;
   #followerBytes = 0;
-  /** The fetches and remote reads that hold a batch above `ASSURED_BATCH_BYTES`, by client. */
+  /** The fetches and remote reads that hold a batch above the assured size, by client. */
   readonly #batchHolders = new Map<string, Set<object>>();
 
   /** @param limitBytes `samsa.fetch.max.in.flight.bytes` */
@@ -52,8 +54,8 @@ export class FetchMemory {
    * Followers are exempt, because they have few connections and one that stalls must not hold up the others.
    * @throws NoRoomForBatch
    */
-  admitBatch(client: string, holder: object, bytes: number): void {
-    if (bytes <= ASSURED_BATCH_BYTES || client === FOLLOWERS) return;
+  admitBatch(client: string, holder: object, bytes: number, isForwarded = false): void {
+    if (bytes <= (isForwarded ? ASSURED_FORWARDED_BYTES : ASSURED_BATCH_BYTES) || client === FOLLOWERS) return;
     const holders = getOrInsert(this.#batchHolders, client, () => new Set<object>());
     const hasOthers = holders.size > (holders.has(holder) ? 1 : 0);
     if (hasOthers && bytes > this.available(client)) {

@@ -33,6 +33,8 @@ export interface FetchPorts {
 export interface FetchOptions {
   /** The client whose share of `FetchMemory` the fetched records count against. */
   readonly client: string;
+  /** See `RequestContext.isForwarded`. */
+  readonly isForwarded?: boolean | undefined;
   readonly maxWaitMs: number;
   /** How long to keep trying while the first batch has no room in memory. By default, the fetch tries twice. */
   readonly maxRoomWaitMs?: number;
@@ -513,7 +515,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     };
     const reserveBatch = (bytes: number): void => {
       reserve(0);
-      fetchMemory.admitBatch(client, this, bytes);
+      fetchMemory.admitBatch(client, this, bytes, this.#options.isForwarded);
       reserve(bytes);
     };
     const limits = {
@@ -558,7 +560,8 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    if (found.sizeInBytes > maxBytes) this.#ports.fetchMemory.admitBatch(client, this, found.sizeInBytes);
+    if (found.sizeInBytes > maxBytes)
+      this.#ports.fetchMemory.admitBatch(client, this, found.sizeInBytes, this.#options.isForwarded);
     // Respond without waiting for more records. Waiting would release these records, and they would have to be read
     // from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;

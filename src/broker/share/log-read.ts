@@ -27,7 +27,7 @@ export interface LogRead {
  */
 export function readLogs(
   wanted: readonly WantedRead[],
-  { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,
+  { client, isForwarded, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'isForwarded' | 'maxBytes' | 'isolation'>,
   ports: FetchPorts,
   isConnected = (): boolean => true,
 ): LogRead | PromiseLike<LogRead> {
@@ -48,6 +48,7 @@ export function readLogs(
   }
   const options = {
     client,
+    isForwarded,
     maxWaitMs: 0,
     minBytes: 0,
     maxBytes,

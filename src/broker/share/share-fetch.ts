@@ -30,6 +30,7 @@ const MAX_WORK = 20_000;
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
   readonly client: string;
+  readonly isForwarded?: boolean;
   /** The fetch deadline, in monotonic time. */
   readonly deadlineMs: number;
   readonly minBytes: number;
@@ -135,7 +136,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   }
 
   #read(): void {
-    const { maxRecords, minBytes, maxBytes } = this.#options;
+    const { client, isForwarded, maxRecords, minBytes, maxBytes } = this.#options;
     const plan: Planned[] = [];
     let left = maxRecords;
     let work = 0;
@@ -159,8 +160,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
     const isConnected = () => this.#response.responseTurn() !== false;
-    const readPlan = () =>
-      readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports, isConnected);
+    const readPlan = () => readLogs(wanted, { client, isForwarded, maxBytes, isolation }, this.#ports, isConnected);
     const locate = (found: LogRead) => this.#locate(plan, found, readPlan);
     const raw = readPlan();
     const read = isPromise(raw) ? raw.then(locate) : locate(raw);

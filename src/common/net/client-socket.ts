@@ -15,6 +15,12 @@ export interface ReceivingMemory {
   readonly frames: FrameMemory;
 }
 
+/**
+ * Calls `receive` once there is room for a response of this size. The socket is not read in the meantime. `receive`
+ * resolves when the response has arrived or the connection has closed.
+ */
+export type ReceivingTurn = (bytes: number, receive: () => Promise<void>) => void;
+
 export interface ClientSocketOptions {
   readonly host: string;
   readonly port: number;
@@ -29,6 +35,7 @@ export interface ClientSocketOptions {
   /** The maximum response size. Receiving a larger response closes the connection. */
   readonly maxFrameBytes: number;
   readonly memory?: ReceivingMemory | undefined;
+  readonly receivingTurn?: ReceivingTurn | undefined;
   /**
    * Called with each change in the memory of the incomplete response. For an increase, it may return false to pause reading
    * until the next event loop turn, or throw to close the connection.
@@ -75,6 +82,8 @@ const MAX_RECEIVED_BYTES = 16;
 const READ_BYTES = 512 * 1024;
 /** How far a chunk is split beyond the current response before the frames are matched with requests. */
 const LOOKAHEAD_BYTES = 1024;
+/** A response needs no `ReceivingTurn` if at most this much of it is missing. */
+const TURNLESS_BYTES = 16 * 1024;
 const NO_BYTES = Buffer.alloc(0);
 
 interface Waiting {
@@ -92,6 +101,9 @@ export class ClientSocket implements Receiver {
   #splitter: FrameSplitter;
   readonly #onBuffered: ClientSocketOptions['onBuffered'];
   readonly #clock: Clock;
+  readonly #receivingTurn: ReceivingTurn | undefined;
+  /** Set while the incomplete response has a turn, or waits for one. */
+  #endTurn: (() => void) | undefined;
   #reportedBytes = 0;
   readonly #readBuffer: Buffer;
   /**
@@ -104,12 +116,16 @@ export class ClientSocket implements Receiver {
   #failure: ConnectionError | undefined;
   #hasResponded = false;
 
-  private constructor(socket: Socket, peer: string, { clock, maxFrameBytes, memory, onBuffered }: ClientSocketOptions) {
+  private constructor(socket: Socket, peer: string, options: ClientSocketOptions) {
+    const { clock, maxFrameBytes, memory, receivingTurn, onBuffered } = options;
+    this.#receivingTurn = receivingTurn;
     this.#clock = clock;
     this.#onBuffered = onBuffered;
     this.#socket = socket;
     this.#peer = peer;
-    this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
+    // A response that may have to wait for its turn must not be allocated in full when it begins.
+    const allocatesAtOnce = memory !== undefined && receivingTurn === undefined;
+    this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, allocatesAtOnce);
     this.#readBuffer = memory?.readBuffer ?? NO_BYTES;
     socket.on('data', (bytes: Buffer) => this.#receivedChunk(bytes));
     socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} was lost`, { cause })));
@@ -168,6 +184,10 @@ export class ClientSocket implements Receiver {
     return this.#failure !== undefined;
   }
 
+  get localAddress(): string | undefined {
+    return this.#socket.localAddress;
+  }
+
   /**
    * Registers a callback that runs once when the connection closes. It never runs if the connection is already closed.
    */
@@ -215,8 +235,10 @@ export class ClientSocket implements Receiver {
         const waiting = this.#waiting.shift();
         if (waiting === undefined) throw new Error('received a response with no pending request');
         this.#hasResponded = true;
+        this.#endTurn?.();
         waiting.resolve(frame);
       }
+      if (this.#receivingTurn !== undefined) this.#awaitTurn(this.#receivingTurn);
       this.#report(this.#splitter.reservedBytes);
     } catch (cause) {
       if (this.#hasResponded) {
@@ -237,6 +259,25 @@ export class ClientSocket implements Receiver {
     }
   }
 
+  #awaitTurn(turn: ReceivingTurn): void {
+    const { missingBytes } = this.#splitter;
+    if (missingBytes <= TURNLESS_BYTES || this.#endTurn !== undefined) return;
+    const received = new Promise<void>((resolve) => {
+      this.#endTurn = () => {
+        this.#endTurn = undefined;
+        resolve();
+      };
+    });
+    const own = this.#endTurn;
+    this.#socket.pause();
+    turn(missingBytes, () => {
+      // TLS can deliver more data after a pause, so the next response may already be waiting for its own turn.
+      const mayRead = this.#endTurn === own || this.#endTurn === undefined;
+      if (mayRead && this.#failure === undefined) this.#socket.resume();
+      return received;
+    });
+  }
+
   #report(bufferedBytes: number): void {
     const change = bufferedBytes - this.#reportedBytes;
     this.#reportedBytes = bufferedBytes;
@@ -252,6 +293,7 @@ export class ClientSocket implements Receiver {
     // A pool may keep a closed connection, so drop its incomplete response.
     this.#splitter = new FrameSplitter(0);
     this.#report(0);
+    this.#endTurn?.();
     for (const { reject } of this.#waiting.splice(0)) reject(failure);
     for (const callback of this.#closeCallbacks.splice(0)) callback(failure);
   }
