@@ -2,8 +2,10 @@
  * Lists what all coordinators hold. A broker reports only the partitions that it has loaded, and no error for the
  * others, so the responses of the live brokers alone do not prove that a group or transaction does not exist.
  */
+
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import type { Coverage } from '../../protocol/schema/structs.ts';
+import { integerKey } from '../common/collections/safe-keys.ts';
 import type { Cluster, ClusterMetadata } from './cluster.ts';
 import type { BrokerLink } from './connection-pool.ts';
 import { throwIfFailed } from './errors.ts';
@@ -36,7 +38,7 @@ export async function listCompletely<T>(
     before.brokers.map(async ({ nodeId }) => ({ nodeId, ...(await listAt(await cluster.broker(nodeId), nodeId)) })),
   );
   const items = listings.flatMap((each) => each.items);
-  const covered = new Set(listings.flatMap(({ coverage }) => coverage?.partitions ?? []));
+  const claims = listings.map(({ coverage }) => coverage?.partitions ?? []);
   let numPartitions = listings.reduce((max, { coverage }) => Math.max(max, coverage?.numPartitions ?? 0), 0);
   const kafkaIds = new Set(listings.filter(({ coverage }) => coverage === null).map(({ nodeId }) => nodeId));
   if (kafkaIds.size > 0) {
@@ -44,14 +46,17 @@ export async function listCompletely<T>(
     const later = earlier && partitionsOf(await cluster.metadata([topic]), topic);
     if (earlier === undefined || later === undefined) return items;
     numPartitions = Math.max(numPartitions, earlier.size, later.size);
-    for (const [partition, { leaderId, leaderEpoch }] of earlier) {
-      const now = later.get(partition);
+    for (const [key, { partitionIndex, leaderId, leaderEpoch }] of earlier) {
+      const now = later.get(key);
       if (kafkaIds.has(leaderId) && now?.leaderId === leaderId && now.leaderEpoch === leaderEpoch)
-        covered.add(partition);
+        claims.push([partitionIndex]);
     }
   }
+  // Not a set, because a mirror's source can choose numbers that collide (ADR 0075). Those out of range are ignored.
+  const covered = new Uint8Array(claims.reduce((sum, { length }) => sum + length, 0));
+  for (const partitions of claims) for (const partition of partitions) covered[partition] = 1;
   for (let partition = 0; partition < numPartitions; partition++) {
-    if (covered.has(partition)) continue;
+    if (covered[partition] === 1) continue;
     throw new KafkaError(
       'COORDINATOR_NOT_AVAILABLE',
       `cannot list all ${what}, because partition ${partition} of ${topic} has no coordinator. Check with samsa cluster that its replicas are online`,
@@ -66,5 +71,5 @@ function partitionsOf({ topics }: ClusterMetadata, topic: string) {
   if (found?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return undefined;
   if (found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     throwIfFailed(found, `Metadata for topic ${topic}`);
-  return new Map(found?.partitions.map((each) => [each.partitionIndex, each]));
+  return new Map(found?.partitions.map((each) => [integerKey(each.partitionIndex), each]));
 }

@@ -44,6 +44,15 @@ const recordOf = (key: string, bytes: number): NewRecord => ({
   value: Buffer.alloc(bytes),
 });
 
+/** Inverts V8's `ComputeUnseededHash`, so that the hashes of the first 65,536 results share their low 16 bits. */
+function collidingInteger(index: number): number {
+  const unshift = (value: number, bits: number) => times(8, () => 0).reduce((x) => value ^ (x >>> bits), value);
+  let hash = unshift(index << 16, 16);
+  hash = unshift(Math.imul(hash, 0xc8de0639), 4);
+  hash = unshift(Math.imul(hash, 0xcccccccd), 12);
+  return Math.imul(hash + 1, 0xbfff7fff);
+}
+
 /** Returns `count` copies of a batch at consecutive offsets. */
 function repeated(batch: Buffer, count: number): Buffer[] {
   const [first, length] = [batch.readBigInt64BE(0), allBatches(batch)[0]!.count];
@@ -278,6 +287,16 @@ export const SOURCES: Readonly<Record<string, () => Attack>> = {
     responses: { ListGroupsRequest: () => ({ groups: times(100_001, (i) => ({ groupId: `${i}` })) }) },
     problem: /more than 50000 groups/,
   }),
+  'colliding partitions in the coverage of its groups': () => {
+    let next = 0;
+    const coverage = () => ({ numPartitions: 0, partitions: times(1000, () => collidingInteger(next++ % 2 ** 16)) });
+    return {
+      topics: { data: [buildBatch([recordOf('k', 1)])] },
+      brokers: 40,
+      responses: { ListGroupsRequest: () => ({ coverage: coverage() }) },
+      problem: null,
+    };
+  },
   'many tagged fields': () => {
     const unknownTaggedFields = times(10_000, (tag) => ({ tag, data: Buffer.alloc(0) }));
     return {
