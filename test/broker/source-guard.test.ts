@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { codec } from '../../protocol/codec.ts';
 import { encodeResponseHeader } from '../../protocol/headers.ts';
 import { metadataResponse } from '../../protocol/schema/03-metadata.ts';
+import { listGroupsResponse } from '../../protocol/schema/16-list-groups.ts';
 import { Writer } from '../../protocol/wire/writer.ts';
 import { SourceGuard } from '../../src/broker/mirroring/source-guard.ts';
 import { Scheduler } from '../../src/common/async/scheduler.ts';
@@ -39,4 +40,18 @@ test('a response with too many entries is refused before they are decoded', asyn
   await expect(guard.decode(metadataResponse, VERSION, truncated, { topics: null })).rejects.toThrow(
     'the source has sent more than 150000 entries',
   );
+});
+
+test('the partitions that a broker coordinates count as entries', async () => {
+  const clock = new TimerDrivenClock();
+  const guard = new SourceGuard({ clock, scheduler: new Scheduler(clock) });
+  const cover = (numPartitions: number) => {
+    const writer = new Writer();
+    encodeResponseHeader(listGroupsResponse, 5, 0, writer);
+    const partitions = Array.from({ length: numPartitions }, (_, index) => index);
+    codec(listGroupsResponse, 5).encode({ coverage: { numPartitions, partitions } }, writer);
+    return guard.decode(listGroupsResponse, 5, writer.toBuffer(), {});
+  };
+  expect((await cover(2000)).coverage?.partitions).toHaveLength(2000);
+  await expect(cover(150_001)).rejects.toThrow('more than 150000 entries');
 });

@@ -188,6 +188,9 @@ export class SourceGuard implements ResponseGuard {
       if (typeof value === 'string') {
         if (field === 'errorMessage') Object.assign(struct, { errorMessage: value.slice(0, MAX_ERROR_CHARS) });
         else this.#checkScalar(field, value);
+      } else if (inField === 'coverage' && Array.isArray(value)) {
+        // One broker may coordinate all partitions of the offsets topic, so they count as entries.
+        for (const _ of value) yield [inField, path];
       } else if (Array.isArray(value)) {
         const hasStructs = isStruct(value[0]);
         if (value.length > (MAX_LENGTHS[field] ?? (hasStructs ? value.length : DEFAULT_MAX_SCALARS)))

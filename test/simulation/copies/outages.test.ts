@@ -1,6 +1,11 @@
 /** A copy must not mistake what an unavailable broker or coordinator holds for something that does not exist. */
+
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { codec } from '../../../protocol/codec.ts';
+import { encodeResponseHeader } from '../../../protocol/headers.ts';
+import { listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
+import { Writer } from '../../../protocol/wire/writer.ts';
 import { awaitCommitMarkers } from '../../../src/admin/backup/cluster-log.ts';
 import { addAcls } from '../../../src/admin/copy/acls.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
@@ -8,6 +13,7 @@ import { hiddenTopics } from '../../../src/admin/copy/hidden-topics.ts';
 import { describeMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { GroupCoordinator } from '../../../src/broker/coordinator/group/group-coordinator.ts';
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
+import { SourceGuard } from '../../../src/broker/mirroring/source-guard.ts';
 import { summarizeGroups } from '../../../src/client/groups/group-summaries.ts';
 import { listGroups } from '../../../src/client/groups/groups.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -79,6 +85,32 @@ it("a promotion waits for the source's group coordinator, and reports it", async
   expect(await world.finish(readGroupOffsets(fresh.cluster, new Set(['orders'])))).toMatchObject([
     { group: 'billing', offset: 1 },
   ]);
+});
+
+it("an outage of the source's coordinator does not make its groups count repeatedly", async () => {
+  const world = new Sites(1);
+  const [old, fresh] = [await world.open(), await world.open()];
+  await world.finish(new Producer(old.cluster).send('orders', [{ partition: 0, value: 'a' }]));
+  const groups = Array.from({ length: 10_000 }, (_, at) => ({ groupId: `${at}`, groupType: '' }));
+  const { decode } = SourceGuard.prototype;
+  const spy = vi.spyOn(SourceGuard.prototype, 'decode').mockImplementation(function (
+    this: SourceGuard,
+    response,
+    version,
+    frame,
+    request,
+  ) {
+    if (response.name !== listGroupsResponse.name) return decode.call(this, response, version, frame, request);
+    const writer = new Writer();
+    encodeResponseHeader(response, version, 0, writer);
+    codec(listGroupsResponse, version).encode({ groups, coverage: { numPartitions: 2, partitions: [0] } }, writer);
+    return decode.call(this, response, version, writer.toBuffer(), request);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.mirror(old, fresh);
+  await world.run(12_000);
+  const { problems } = await world.finish(describeMirror(fresh.cluster, 'old'));
+  expect(problems).toEqual([expect.stringMatching(UNAVAILABLE)]);
 });
 
 /** Three brokers, each of which has the only replica of some coordinator partitions. */
