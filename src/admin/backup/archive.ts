@@ -16,6 +16,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { checkSourceBatch, MAX_COPIED_BATCH_BYTES } from '../../../protocol/mirror.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
@@ -267,7 +268,7 @@ export class Archive {
     const key = `${BACKUPS}${id}.json.gz`;
     const backup = await this.#read<Backup>(key, BACKUP_SHAPE);
     if (backup.id !== id) throw new DamagedObject(this.store, key, `is corrupt: it contains backup ${backup.id}`);
-    return backup;
+    return withShortKeys(backup);
   }
 
   writeBackup(backup: Backup): Promise<void> {
@@ -404,4 +405,21 @@ export class Archive {
 
 function hash(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('base64');
+}
+
+/** Leaves out the names that would collide in maps (ADR 0075). Only Apache Kafka accepts them, so no restore could. */
+function withShortKeys(backup: Backup): Backup {
+  const isShort = (name: string) => name.length <= MAX_KEY_LENGTH;
+  const hasShortId = ({ group }: { group: string }) => isShort(group);
+  const { offsets, groupConfigs, users } = backup;
+  const omissions = backup.omissions ?? [];
+  if (offsets.every(hasShortId) && groupConfigs.every(hasShortId) && users.every(isShort) && omissions.every(isShort))
+    return backup;
+  return {
+    ...backup,
+    offsets: offsets.filter(hasShortId),
+    groupConfigs: groupConfigs.filter(hasShortId),
+    users: users.filter(isShort),
+    omissions: [...omissions.filter(isShort), `names of more than ${MAX_KEY_LENGTH} characters cannot be restored`],
+  };
 }

@@ -8,7 +8,7 @@ import { type Decoded, inVersions, type Message } from '../../../protocol/schema
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { type IntegerKey, IntegerSet, integerKey } from '../../common/collections/safe-keys.ts';
+import { type IntegerKey, IntegerSet, integerKey, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import { totalBytes } from './archive.ts';
 import type { PartitionScan } from './partition-scan.ts';
@@ -108,6 +108,8 @@ export async function offsetHistory(
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
+      // Such names cannot be restored, and would collide in maps (ADR 0075).
+      if (place.group.length + place.topic.length > MAX_KEY_LENGTH) return;
       if (position < earlierEnd && recreated.has(place.topic)) return;
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);

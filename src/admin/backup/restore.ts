@@ -9,6 +9,7 @@ import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts
 import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batchLimitAdvice, checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -719,7 +720,9 @@ async function planRestore(
     acl.resourceType === ResourceType.CLUSTER && acl.permissionType === AclPermission.ALLOW;
   const existingKeys = new Set(existingAcls?.map(aclKey));
   const privileged = new Set(
-    acls.filter((acl) => isClusterGrant(acl) && !existingKeys.has(aclKey(acl))).map(({ principal }) => principal),
+    acls
+      .filter((acl) => isClusterGrant(acl) && !existingKeys.has(aclKey(acl)))
+      .map(({ principal }) => principal.slice(0, MAX_NAME_LENGTH)),
   );
   if (privileged.size > 0) {
     warn(

@@ -1,5 +1,7 @@
 /** Reads group configs, which hold a queue's settings, and finds the topics that a queue needs besides its own. */
+
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
 import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
@@ -33,7 +35,8 @@ export function withKnownConfigs({ group, configs }: GroupConfigs, omit: (senten
 
 /**
  * Returns the new topics that would become the retry or dead-letter topic of a queue that consumes the cluster's own
- * topics, or that would resolve the dead letters in one of its topics.
+ * topics, or that would resolve the dead letters in one of its topics. A name that collides with such a topic counts too,
+ * because it would prevent the topic's creation.
  * @param hiddenTopics the local topics that the user may not describe. Any queue may consume them unseen.
  */
 export async function topicsOfLocalQueues(
@@ -43,16 +46,25 @@ export async function topicsOfLocalQueues(
   hiddenTopics: readonly string[] = [],
 ): Promise<Set<string>> {
   if (newTopics.length === 0) return new Set();
-  const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic })));
-  const [added, local] = [new Set(newTopics), new Set(localTopics)];
+  const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic }).toLowerCase()));
+  const spellingsOf = (name: string) => [name.toLowerCase(), unified(name)];
+  const [added, local] = [new Set(newTopics.flatMap(spellingsOf)), new Set(localTopics)];
   for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
-    const topics = topicsOfQueue(queue, await cluster.retrying(() => configsOfGroup(cluster, queue)));
+    const configs = await cluster.retrying(() => configsOfGroup(cluster, queue));
+    // The names that Samsa derives collide only by case.
+    const chosen = deadLetterTopicIn(configs);
+    const topics = topicsOfQueue(queue, configs).map((name) => (name === chosen ? unified(name) : name.toLowerCase()));
     if (!topics.some((topic) => added.has(topic))) continue;
     const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
     if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic)))
       for (const topic of topics) reserved.add(topic);
   }
-  return new Set(newTopics.filter((name) => reserved.has(name)));
+  return new Set(newTopics.filter((name) => spellingsOf(name).some((each) => reserved.has(each))));
+}
+
+/** Topic names collide if they differ only in `.` and `_`, or only in case on a case-insensitive disk. */
+function unified(topic: string): string {
+  return topic.toLowerCase().replaceAll('.', '_');
 }
 
 /**
@@ -68,7 +80,7 @@ export async function withoutLocalDeadLetters(
   omit: (sentence: string) => void,
 ): Promise<GroupConfigs[]> {
   const key = CONFIG_OF.deadLetterTopic;
-  const named = groups.flatMap(({ configs }) => configs[key]?.trim() || []);
+  const named = groups.flatMap(({ configs }) => deadLetterTopicIn(configs) ?? []);
   const reserved = await topicsOfLocalQueues(cluster, named, localTopics, hiddenTopics);
   const local = new Set([...localTopics, ...hiddenTopics, ...reserved]);
   const result: GroupConfigs[] = [];
@@ -114,6 +126,12 @@ export function incompleteQueues(
 
 /** The retry, dead-letter and resolution topics of a queue. */
 export function topicsOfQueue(queue: string, configs: GroupConfigs['configs'] | undefined): string[] {
-  const topic = configs?.[CONFIG_OF.deadLetterTopic]?.trim();
+  const topic = deadLetterTopicIn(configs);
   return [retryTopicOf(queue), ...(topic ? [topic, resolvedTopicOf({ topic })] : [])];
+}
+
+/** Ignores a value that is far too long for a topic, because such strings collide in sets (ADR 0075). */
+function deadLetterTopicIn(configs: GroupConfigs['configs'] | undefined): string | undefined {
+  const topic = configs?.[CONFIG_OF.deadLetterTopic]?.trim();
+  return topic && topic.length <= MAX_NAME_LENGTH ? topic : undefined;
 }

@@ -19,7 +19,7 @@ import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
 import { prune, verify } from '../../../src/admin/backup/maintenance.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
-import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
+import { configsOfGroup, topicsOfLocalQueues, withoutLocalDeadLetters } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { selectSchemas } from '../../../src/admin/copy/schema-selection.ts';
@@ -88,6 +88,42 @@ it.each(['restore', 'mirror'] as const)(
     expect((await world.finish(fresh.cluster.metadata(null))).topics.map(({ name }) => name)).not.toContain('dlq.jobs');
   },
 );
+
+it("a copy cannot block the dead-letter topic of this cluster's own queue with a colliding name", async () => {
+  const { world, fresh } = await start();
+  await world.createQueue(fresh);
+  await world.deleteTopic(fresh, 'dlq.jobs');
+  const colliding = ['dlq_jobs', 'DLQ.jobs', 'samsa.retry.JOBS', 'Jobs.resolved'];
+  const names = [...colliding, 'dlq-jobs', 'jobs_resolved', 'samsa_retry_jobs'];
+  expect([...(await world.finish(topicsOfLocalQueues(fresh.cluster, names, ['jobs'])))]).toEqual(colliding);
+});
+
+it('long dead-letter topics and archived names do not become keys', async () => {
+  const { world, old, fresh } = await start();
+  await world.createQueue(fresh);
+  await world.finish(ensureTopic(old.cluster, { name: 'a' }));
+  const name = 'x'.repeat(MAX_HASHED_LENGTH + 1);
+  const archive = new Archive(world.bucket);
+  const last = await world.finish(archive.readBackup((await world.backUp(old)).id!));
+  const offsets = [{ group: name, topic: 'a', partition: 0, offset: 0, metadata: '', isShareGroup: false }];
+  await world.finish(archive.writeBackup({ ...last, offsets, users: [name] }));
+  const { add } = Set.prototype;
+  let longKeys = 0;
+  Set.prototype.add = function (this: Set<unknown>, value: unknown) {
+    if (typeof value === 'string' && value.length > MAX_HASHED_LENGTH) longKeys++;
+    return add.call(this, value);
+  };
+  onTestFinished(() => {
+    Set.prototype.add = add;
+  });
+  const groups = [{ group: 'g', configs: { 'errors.deadletterqueue.topic.name': name } }];
+  await world.finish(withoutLocalDeadLetters(fresh.cluster, groups, ['jobs'], [], () => {}));
+  expect.soft(longKeys).toBe(0);
+  longKeys = 0;
+  const { notCopied } = await world.restore(fresh);
+  expect(longKeys).toBe(0);
+  expect(notCopied.join()).toContain('names of more than 16000 characters');
+});
 
 /** The restoring user may do everything, except with the resource that has an ACL for someone else. */
 async function startWithHidden(resourceType: number, resourceName: string, topic: string) {
