@@ -1,6 +1,7 @@
 /**
  * Starts, stops and promotes mirrors. The brokers do the work, so the caller does not have to keep running (ADR 0094).
  */
+
 import type { PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -11,6 +12,7 @@ import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
+import { randomUuid } from '../../common/platform/random.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
 import { CopyTotal, chargeCompaction } from '../copy/metadata-limits.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
@@ -103,7 +105,9 @@ export async function startMirror(
   if (canCheck)
     (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
   neverMirrored(definition).forEach(account.note);
-  const fields = { definition: JSON.stringify(stored), promoting: null, stopping: null };
+  // `coordinatorToken` expects the ID at the end.
+  const text = JSON.stringify({ ...stored, id: randomUuid(cluster.ports.random) });
+  const fields = { definition: text, promoting: null, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
   return { topics, ...account.result };
 }

@@ -18,6 +18,7 @@ import {
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import { noRoomError } from '../log/appends/prepare.ts';
 import type { AppendInfo, TransactionRules } from '../log/log.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
@@ -90,6 +91,7 @@ export const produce = handler({
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
+    fenceMirrorCoordinator(broker.image(), context.clientId);
     const running = new RunningProduce(request, context, broker);
     if (!running.isFromBroker) context.quota?.produced();
     if (request.acks === 0 || running.isFromBroker) context.quota?.exempt();

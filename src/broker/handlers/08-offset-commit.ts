@@ -4,6 +4,7 @@ import type { ErrorName } from '../../../protocol/errors.ts';
 import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
 import { isMirrorWriter } from '../../common/config/mirror-keys.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
@@ -22,6 +23,7 @@ export const offsetCommit = handler({
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
+    fenceMirrorCoordinator(broker.image(), context.clientId);
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const commit = (offsets: CommitRequest['offsets']) =>

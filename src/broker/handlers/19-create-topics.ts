@@ -52,8 +52,9 @@ export const createTopics = handler({
     };
     const accepted = request.topics.filter(({ name }) => rejection(name) === undefined);
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
-    const created = await broker.controller.write((state, ports) =>
-      decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
+    const created = await broker.controller.write(
+      (state, ports) => decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
+      context.clientId,
     );
     const byName = new Map(created.map((topic) => [topic.name, topic]));
     const topics = [...times.keys()].map((name) => {

@@ -12,10 +12,10 @@ export const createAcls = handler({
   forwarding: 'always',
   pieces: [{ entries: ['creations'], responses: ['results'] }],
 
-  async handle({ creations }, _context, broker) {
+  async handle({ creations }, { clientId }, broker) {
     checkSecurity(broker, '.');
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
-    const created = await broker.controller.write((state, { random }) => decide(state, random, acls));
+    const created = await broker.controller.write((state, { random }) => decide(state, random, acls), clientId);
     return {
       results: created.map((error) => ({
         errorCode: error?.errorCode ?? ErrorCode.NONE,

@@ -12,9 +12,9 @@ export const deleteAcls = handler({
   forwarding: 'always',
   pieces: [{ entries: ['filters'], responses: ['filterResults'] }],
 
-  async handle({ filters }, _context, broker) {
+  async handle({ filters }, { clientId }, broker) {
     checkSecurity(broker, '.');
-    const deleted = await broker.controller.write((state) => decide(state, filters.map(aclFilter)));
+    const deleted = await broker.controller.write((state) => decide(state, filters.map(aclFilter)), clientId);
     return {
       filterResults: deleted.map((outcome) =>
         outcome instanceof KafkaError

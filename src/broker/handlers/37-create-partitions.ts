@@ -26,8 +26,9 @@ export const createPartitions = handler({
     for (const { name } of topics) times.set(name, (times.get(name) ?? 0) + 1);
     const accepted = topics.filter(({ name }) => times.get(name) === 1 && mayAlter(name));
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
-    const results = await broker.controller.write((state, ports) =>
-      decide(state, ports, { topics: accepted, validateOnly }, admit),
+    const results = await broker.controller.write(
+      (state, ports) => decide(state, ports, { topics: accepted, validateOnly }, admit),
+      context.clientId,
     );
     const duplicated = [...times].filter(([, count]) => count > 1);
     const duplicate = new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');

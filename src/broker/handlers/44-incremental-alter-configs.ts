@@ -31,7 +31,7 @@ export const incrementalAlterConfigs = handler({
       check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
       submit: (rest) =>
         broker.listenerType === 'controller'
-          ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
+          ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly), context.clientId)
           : alteredByController(broker.forward(INCREMENTAL_ALTER_CONFIGS, { resources: rest, validateOnly }, context)),
     });
     return { responses };

@@ -1,5 +1,7 @@
 /** OffsetDelete (KIP-496). */
+
 import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { handler } from './handler.ts';
 import { respondForPartitions } from './shared/known-partitions.ts';
 
@@ -10,6 +12,7 @@ export const offsetDelete = handler({
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle({ groupId, topics }, context, broker) {
+    fenceMirrorCoordinator(broker.image(), context.clientId);
     const responses = await respondForPartitions(topics, false, context, broker, (known) =>
       broker.groups.deleteOffsets(
         groupId,

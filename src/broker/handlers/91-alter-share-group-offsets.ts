@@ -8,6 +8,7 @@ import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { checkStates } from '../share/deliveries.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -21,6 +22,7 @@ export const alterShareGroupOffsets = handler({
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
+    fenceMirrorCoordinator(broker.image(), context.clientId);
     checkShareProtocol(broker);
     checkShareGroupId(groupId);
     const startOffsets = new Map<string, Map<number, number>>();

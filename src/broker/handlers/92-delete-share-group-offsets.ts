@@ -3,6 +3,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -14,6 +15,7 @@ export const deleteShareGroupOffsets = handler({
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
+    fenceMirrorCoordinator(broker.image(), context.clientId);
     checkShareProtocol(broker);
     const requested = topics.map(({ topicName }) => ({
       topicName,

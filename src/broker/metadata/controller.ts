@@ -12,8 +12,11 @@ import type { BrokerHeartbeatReply, BrokerHeartbeatRequest, BrokerRegistrationRe
 import type { MetadataImage } from './image/image.ts';
 
 export interface Controller {
-  /** Runs `decide` on the latest state, including uncommitted changes, and writes the resulting records. */
-  write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T>;
+  /**
+   * Runs `decide` on the latest state, including uncommitted changes, and writes the resulting records.
+   * @param clientId the sender of a request that mirrors use, for `fenceMirrorCoordinator`
+   */
+  write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>, clientId?: string): Promise<T>;
   /**
    * Updates feature levels. If any update is invalid, nothing is changed and the promise rejects with
    * INVALID_UPDATE_VERSION.

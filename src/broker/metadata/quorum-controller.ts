@@ -5,6 +5,7 @@
  * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
  * image and stops.
  */
+
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
@@ -28,6 +29,7 @@ import {
 import { type FeatureUpdates, updateFeatures } from './control/feature-control.ts';
 import { followingChanges } from './control/growing-topics.ts';
 import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
+import { fenceMirrorCoordinator } from './control/mirror-control.ts';
 import { expiredTokens } from './control/token-control.ts';
 import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
 import { UncleanRecovery } from './control/unclean-recovery.ts';
@@ -363,9 +365,10 @@ export class QuorumController implements Controller {
     if (this.#state.offset === image.offset) this.#state = image;
   }
 
-  async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T> {
+  async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>, clientId = ''): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader)
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
+    fenceMirrorCoordinator(this.#state, clientId, this.#raft.nodeId);
     const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#ports);
     if (records.length > writing.maxRecords) {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');

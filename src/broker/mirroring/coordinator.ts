@@ -78,7 +78,7 @@ export class MirrorCoordinator {
     this.#name = name;
     this.#logger = ports.loggers.named('samsa.replication');
     this.#syncedAtMs = ports.clock.monotonic();
-    this.#destination = destination.apart();
+    this.#destination = destination;
     this.#guard = new SourceGuard(ports);
     this.#source = source instanceof Error ? source : this.#connect(source);
     void this.#run();

@@ -2,11 +2,14 @@
  * Runs one mirror on this broker. It fetches records for the mirror partitions that the broker leads, and may also act
  * as the mirror's coordinator.
  */
+
 import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { coordinatorToken } from '../../common/config/mirror-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
+import { adminBrokerOf } from '../metadata/admin-broker.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
-import { adminBrokerOf, openAdminClient } from '../peers/admin-client.ts';
+import { openAdminClient } from '../peers/admin-client.ts';
 import { MirrorCoordinator } from './coordinator.ts';
 import { MirrorFetcher } from './fetcher.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
@@ -74,11 +77,12 @@ export class Mirror {
     if (this.#source === undefined) return;
     if (havePartitionsChanged) this.fetcher?.assignPartitions();
     if (adminBrokerOf(image) === this.#ports.config.nodeId) {
+      const { definition, stopping } = this.settings;
       this.#coordinator ??= new MirrorCoordinator(
         this.#ports,
         this.name,
         this.#source,
-        this.#destination,
+        openAdminClient(this.#ports, image, coordinatorToken(this.name, definition, stopping)),
         this.settings.onPromoted,
       );
       this.#coordinator.update();

@@ -2,9 +2,17 @@
  * Validates the lifecycle of a mirror topic. The topic is created read-only, then mirroring is stopped, and finally the
  * topic is promoted to a writable one. None of these steps can be undone.
  */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../../common/config/mirror-keys.ts';
-import type { Configs } from '../image/image.ts';
+import {
+  coordinatorToken,
+  isMirrorKey,
+  MIRROR_TOPIC_KEYS,
+  mirrorKey,
+  mirrorTopicState,
+} from '../../../common/config/mirror-keys.ts';
+import { adminBrokerOf } from '../admin-broker.ts';
+import type { Configs, MetadataImage } from '../image/image.ts';
 
 /**
  * Throws INVALID_CONFIG if changing a topic's mirror configs from `before` to `after` is not allowed.
@@ -29,4 +37,22 @@ function transitionFault(before: Configs | null, after: Configs): string | undef
   // Mirroring cannot resume, because the promotion may already have appended abort markers that the source topic does
   // not have.
   return from.isStopping && !to.isStopping ? 'is being promoted, and cannot resume mirroring' : undefined;
+}
+
+/**
+ * Refuses a write from a mirror's coordinator that has been replaced, or whose mirror has been stopped or promoted since
+ * (ADR 0094). Other clients pass. The error is retriable, because `image` may be the one that lags.
+ */
+export function fenceMirrorCoordinator(
+  image: MetadataImage,
+  clientId: string,
+  controllerId = image.controllerId,
+): void {
+  const mirror = /^broker-\d+-mirror\.([\w-]+)\./.exec(clientId)?.[1];
+  if (mirror === undefined) return;
+  const configs = image.configs(ConfigResourceType.BROKER, '');
+  const definition = configs.get(mirrorKey(mirror, 'definition'));
+  const token = definition && coordinatorToken(mirror, definition, configs.get(mirrorKey(mirror, 'stopping')));
+  if (clientId === `broker-${adminBrokerOf({ brokers: image.brokers, controllerId })}-${token}`) return;
+  throw new KafkaError('NOT_COORDINATOR', `${clientId} is not the current coordinator of mirror ${mirror}`);
 }
