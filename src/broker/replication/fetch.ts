@@ -11,15 +11,9 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
-import type { FetchData, Isolation, ReadLimits } from '../log/log.ts';
+import type { FetchData, Isolation } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
-import {
-  type FetchConnection,
-  type FetchMemory,
-  FOLLOWERS,
-  NoRoomForBatch,
-  SMALL_BATCH_BYTES,
-} from './fetch-memory.ts';
+import { type FetchMemory, NoRoomForBatch } from './fetch-memory.ts';
 import { FetchWait, type Standing } from './fetch-wait.ts';
 import type { ParkedRequests } from './parked-requests.ts';
 import type { Partition } from './partition.ts';
@@ -39,6 +33,8 @@ export interface FetchPorts {
 export interface FetchOptions {
   /** The client whose share of `FetchMemory` the fetched records count against. */
   readonly client: string;
+  /** See `RequestContext.isForwarded`. */
+  readonly isForwarded?: boolean | undefined;
   readonly maxWaitMs: number;
   /** How long to keep trying while the first batch has no room in memory. By default, the fetch tries twice. */
   readonly maxRoomWaitMs?: number;
@@ -57,8 +53,6 @@ export interface FetchOptions {
   readonly closestReplica: ((partition: Partition, fetchOffset: number) => number | undefined) | undefined;
   /** Whether records may be sent directly from their file, without being read into memory. */
   readonly mayStayInFile: boolean;
-  /** Whether a batch that has no room in memory may be sent from its file in small pieces. */
-  readonly mayStream?: boolean;
   /** Returns the partition, or throws if this reader may not read it. Called again after a wait. */
   readonly find: (wanted: FetchPartition) => Partition;
   /** Spreads large fetches that continue after a wait over event loop turns. Omit it if the fetch never waits. */
@@ -67,8 +61,6 @@ export interface FetchOptions {
 
 /** The response that will carry the records, usually the response to a client request. */
 export interface FetchOutcome {
-  /** Undefined for the broker's own reads. */
-  readonly connection?: FetchConnection | undefined;
   /**
    * Resolves with true when the fetch may read, or false if the client has disconnected. A connection buffers only one
    * large response at a time.
@@ -110,9 +102,6 @@ const MAX_READS_MS = 200;
 /** A fetch of up to this many partitions takes about as long as any small request. */
 const FEW_PARTITIONS = 100;
 
-/** Beyond its share, a client gets the records of files in pieces of this size. */
-const STREAMED_PIECE_BYTES = 64 * 1024;
-
 /** A fetch whose first batch has no room in memory reads again after this delay. */
 const WAIT_FOR_ROOM: PendingRead = { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: 100 };
 
@@ -131,8 +120,11 @@ export class Fetch extends SyncPromise<FetchReads> {
   #heldBytes = 0;
   /** The number of aborted transactions listed for those records. */
   #abortedCount = 0;
-  /** The part of `#heldBytes` that is for records which are still in their files, and are read one piece at a time. */
-  #pieceBytes = 0;
+  /**
+   * Whether some of the records are still in their files, from which they will be read in chunks as the response is
+   * sent.
+   */
+  #hasRegions = false;
   /** The pooled record buffers that this fetch is currently holding. */
   #held: Buffer[] = [];
   #hasWaited = false;
@@ -235,8 +227,6 @@ export class Fetch extends SyncPromise<FetchReads> {
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
-    if (reads.some(hasNoRoom))
-      this.#ports.fetchMemory.waitsForRoom(this.#options.client, this.#ports.clock.monotonic());
     const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
     const minBytes = pending === undefined ? this.#minBytes : enough;
     const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
@@ -306,68 +296,31 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   /** Releases the memory once the response is sent or discarded. Must not be called while a read is running. */
   #releaseWhenSent(): void {
-    if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) {
-      this.#release();
-      return;
-    }
-    const { fetchMemory, clock } = this.#ports;
-    const { connection } = this.#response;
-    const isLarge = this.#heldBytes - this.#pieceBytes > SMALL_BATCH_BYTES || this.#pieceBytes > STREAMED_PIECE_BYTES;
-    if (isLarge && connection !== undefined)
-      fetchMemory.awaitsClient(this.#options.client, this, connection, clock.monotonic());
-    this.#response.onResponseSent(() => this.#release());
+    if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) this.#release();
+    else this.#response.onResponseSent(() => this.#release());
   }
 
   #release(): void {
     const { fetchMemory, buffers } = this.#ports;
     fetchMemory.release(this.#options.client, this.#heldBytes);
-    fetchMemory.dismiss(this);
+    fetchMemory.dismiss(this.#options.client, this);
     this.#heldBytes = 0;
     this.#abortedCount = 0;
-    this.#pieceBytes = 0;
+    this.#hasRegions = false;
     for (const records of this.#held) buffers.release(records);
     this.#held = [];
   }
 
-  /**
-   * Charges the result of a read, and returns what to send. Whatever the source of the records, those that exceed
-   * `grantedBytes` must be admitted.
-   * @throws NoRoomForBatch
-   */
-  #hold(data: FetchData, grantedBytes: number, canStream: boolean): FetchData {
+  #hold(data: FetchData): void {
     const { region, sizeInBytes, records } = data;
     const { fetchMemory, buffers } = this.#ports;
-    const { client } = this.#options;
-    let bytes = sizeInBytes;
-    if (region !== undefined) {
-      const hasRoom = client === FOLLOWERS || this.#pieceBytes + fetchMemory.available(client) >= PIECE_BYTES;
-      const pieceBytes = hasRoom ? PIECE_BYTES : STREAMED_PIECE_BYTES;
-      if (!hasRoom) data = { ...data, region: { ...region, pieceBytes } };
-      bytes = Math.max(0, pieceBytes - this.#pieceBytes);
-      this.#pieceBytes += bytes;
-    } else if (sizeInBytes > grantedBytes) {
-      try {
-        this.#admit(sizeInBytes, canStream);
-      } catch (error) {
-        for (const each of records) if (buffers.owns(each)) buffers.release(each);
-        throw error;
-      }
-    }
-    bytes += abortedCount(data) * ABORTED_HEAP_BYTES;
+    const recordsBytes = region === undefined ? sizeInBytes : this.#hasRegions ? 0 : PIECE_BYTES;
+    const bytes = recordsBytes + abortedCount(data) * ABORTED_HEAP_BYTES;
     this.#abortedCount += abortedCount(data);
-    fetchMemory.take(client, bytes);
+    this.#hasRegions ||= region !== undefined;
+    fetchMemory.take(this.#options.client, bytes);
     this.#heldBytes += bytes;
     for (const each of records) if (buffers.owns(each)) this.#held.push(each);
-    return data;
-  }
-
-  /** A fetch that can stream leaves its client's one large batch to those that cannot. */
-  #admit(bytes: number, canStream: boolean): void {
-    const { fetchMemory } = this.#ports;
-    const { client } = this.#options;
-    if (canStream && client !== FOLLOWERS && bytes > Math.max(SMALL_BATCH_BYTES, fetchMemory.available(client)))
-      throw new NoRoomForBatch(`a batch of ${bytes} bytes must be streamed`);
-    fetchMemory.admitBatch(client, this, bytes, this.#response.connection);
   }
 
   // Reading partitions
@@ -531,7 +484,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     bytesLeft: number,
     minOneMessage: boolean,
   ): PartitionRead | Promise<PartitionRead> {
-    const { isolation } = this.#options;
+    const { client, isolation, mayStayInFile } = this.#options;
     const standing = this.#standingOf(partition);
     // While the partition is being restored from a backup, return no records rather than OFFSET_OUT_OF_RANGE, so that
     // consumers keep their positions.
@@ -550,34 +503,9 @@ export class Fetch extends SyncPromise<FetchReads> {
         return waitForRoom(standing, error);
       }
     }
-    const { client, mayStream = false } = this.#options;
-    // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
-    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, this.#ports.fetchMemory.available(client)), 0);
-    const withoutRoom = (error: unknown): PartitionRead | Promise<PartitionRead> => {
-      const waiting = waitForRoom(standing, error);
-      if (!mayStream) return waiting;
-      const streamed = this.#readLocal(standing, wanted, 0, minOneMessage, true);
-      return streamed instanceof Promise ? streamed.catch((late) => waitForRoom(standing, late)) : streamed;
-    };
-    try {
-      const read = this.#readLocal(standing, wanted, maxBytes, minOneMessage, false);
-      return read instanceof Promise ? read.catch(withoutRoom) : read;
-    } catch (error) {
-      return withoutRoom(error);
-    }
-  }
-
-  /** Throws or rejects with `NoRoomForBatch` if the first batch exceeds `maxBytes` and is not admitted. */
-  #readLocal(
-    standing: Standing,
-    wanted: FetchPartition,
-    maxBytes: number,
-    minOneMessage: boolean,
-    isStreamed: boolean,
-  ): PartitionRead | Promise<PartitionRead> {
-    const { client, isolation, mayStayInFile } = this.#options;
     const { fetchMemory } = this.#ports;
-    const canStream = this.#options.mayStream === true && !isStreamed;
+    // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
+    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const isAbandoned = () => this.#isAbandoned();
     let reservedBytes = 0;
     const reserve = (bytes: number): void => {
@@ -587,34 +515,31 @@ export class Fetch extends SyncPromise<FetchReads> {
     };
     const reserveBatch = (bytes: number): void => {
       reserve(0);
-      fetchMemory.dismiss(this);
-      this.#admit(bytes, canStream);
+      fetchMemory.admitBatch(client, this, bytes, this.#options.isForwarded);
       reserve(bytes);
     };
-    const limits: ReadLimits = {
+    const limits = {
       maxBytes,
       minOneMessage,
       isolation,
       mayStayInFile,
-      isStreamed,
       stopsAtHoles: true,
       client,
       isAbandoned,
       reserveBatch,
     };
-    const data = standing.partition.read(wanted.fetchOffset, limits);
-    if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage, maxBytes, canStream);
+    const data = partition.read(wanted.fetchOffset, limits);
+    if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.
     reserve(maxBytes);
     return data.then(
       (late) => {
-        const grantedBytes = reservedBytes;
         reserve(0);
-        return this.#took(standing, wanted, late, minOneMessage, grantedBytes, canStream);
+        return this.#took(standing, wanted, late, minOneMessage);
       },
       (error) => {
         reserve(0);
-        throw error;
+        return waitForRoom(standing, error);
       },
     );
   }
@@ -635,23 +560,17 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    const read = this.#took(standing, wanted, found, minOneMessage, 0);
+    if (found.sizeInBytes > maxBytes)
+      this.#ports.fetchMemory.admitBatch(client, this, found.sizeInBytes, this.#options.isForwarded);
     // Respond without waiting for more records. Waiting would release these records, and they would have to be read
     // from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
-    return read;
+    return this.#took(standing, wanted, found, minOneMessage);
   }
 
-  /** Retains the records until the response is sent. See `#hold`. */
-  #took(
-    standing: Standing,
-    wanted: FetchPartition,
-    found: FetchData,
-    minOneMessage: boolean,
-    grantedBytes: number,
-    canStream = false,
-  ): PartitionRead {
-    const data = this.#hold(found, grantedBytes, canStream);
+  /** Retains the records until the response is sent. */
+  #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
+    this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
     // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more
     // records is pointless. A read that is empty even though `minOneMessage` is set was not cut short: there is no

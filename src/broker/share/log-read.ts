@@ -1,7 +1,7 @@
 /** Reads logs for share groups through the same `Fetch` as consumers, but without long polling. */
 import { isPromise } from '../../common/async/sync-promise.ts';
 import { abandoned } from '../log/aborted-list.ts';
-import { Fetch, type FetchOptions, type FetchOutcome, type FetchPorts, type FetchReads } from '../replication/fetch.ts';
+import { Fetch, type FetchOptions, type FetchPorts, type FetchReads } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
 
@@ -27,12 +27,7 @@ export interface LogRead {
  */
 export function readLogs(
   wanted: readonly WantedRead[],
-  {
-    client,
-    connection,
-    maxBytes,
-    isolation,
-  }: Pick<FetchOptions & FetchOutcome, 'client' | 'connection' | 'maxBytes' | 'isolation'>,
+  { client, isForwarded, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'isForwarded' | 'maxBytes' | 'isolation'>,
   ports: FetchPorts,
   isConnected = (): boolean => true,
 ): LogRead | PromiseLike<LogRead> {
@@ -53,6 +48,7 @@ export function readLogs(
   }
   const options = {
     client,
+    isForwarded,
     maxWaitMs: 0,
     minBytes: 0,
     maxBytes,
@@ -67,7 +63,6 @@ export function readLogs(
   };
   let release = (): void => {};
   const response = {
-    connection,
     responseTurn: isConnected,
     onDisconnect: () => () => {},
     onResponseSent: (callback: () => void): void => {

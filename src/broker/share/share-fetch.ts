@@ -30,6 +30,7 @@ const MAX_WORK = 20_000;
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
   readonly client: string;
+  readonly isForwarded?: boolean;
   /** The fetch deadline, in monotonic time. */
   readonly deadlineMs: number;
   readonly minBytes: number;
@@ -135,7 +136,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   }
 
   #read(): void {
-    const { client, maxRecords, minBytes, maxBytes } = this.#options;
+    const { client, isForwarded, maxRecords, minBytes, maxBytes } = this.#options;
     const plan: Planned[] = [];
     let left = maxRecords;
     let work = 0;
@@ -158,9 +159,8 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const { connection } = this.#response;
     const isConnected = () => this.#response.responseTurn() !== false;
-    const readPlan = () => readLogs(wanted, { client, connection, maxBytes, isolation }, this.#ports, isConnected);
+    const readPlan = () => readLogs(wanted, { client, isForwarded, maxBytes, isolation }, this.#ports, isConnected);
     const locate = (found: LogRead) => this.#locate(plan, found, readPlan);
     const raw = readPlan();
     const read = isPromise(raw) ? raw.then(locate) : locate(raw);

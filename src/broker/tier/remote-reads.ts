@@ -154,7 +154,7 @@ export class RemoteReads {
       if (this.#reads.get(key) !== read) return;
       const { result } = read;
       this.#hold(read, result === undefined ? 0 : result.sizeInBytes + abortedCount(result) * ABORTED_HEAP_BYTES);
-      if (result === undefined) this.#ports.fetchMemory.dismiss(read);
+      if (result === undefined) this.#ports.fetchMemory.dismiss(client, read);
       if (read.isAhead && read.result === undefined) this.#drop(key);
       else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#expire(key, read));
       source.readEnded();
@@ -162,7 +162,6 @@ export class RemoteReads {
     const reserveBatch = (bytes: number): void => {
       if (this.#reads.get(key) !== read) return;
       this.#hold(read, 0);
-      this.#ports.fetchMemory.dismiss(read);
       this.#ports.fetchMemory.admitBatch(client, read, bytes);
       this.#hold(read, bytes);
     };
@@ -191,7 +190,7 @@ export class RemoteReads {
     const read = this.#reads.get(key)!;
     read.expiry?.cancel();
     this.#hold(read, 0);
-    this.#ports.fetchMemory.dismiss(read);
+    this.#ports.fetchMemory.dismiss(read.client, read);
     this.#reads.delete(key);
   }
 }

@@ -123,7 +123,7 @@ it("a user's large responses are received a few at a time, and do not hold up an
 it("forwarded fetches get one batch in all beyond their user's share of fetch memory", () => {
   const memory = new FetchMemory(MIB);
   memory.take('mallory', MIB);
-  memory.admitBatch('mallory', {}, MIB);
-  expect(() => memory.admitBatch('mallory', {}, MIB)).toThrow(NoRoomForBatch);
-  memory.admitBatch('alice', {}, MIB);
+  memory.admitBatch('mallory', {}, MIB, true);
+  expect(() => memory.admitBatch('mallory', {}, MIB, true)).toThrow(NoRoomForBatch);
+  memory.admitBatch('alice', {}, MIB, true);
 });
