@@ -18,8 +18,8 @@ export interface Listing<T> {
 
 /**
  * Asks every broker once. Rejects with the retriable COORDINATOR_NOT_AVAILABLE unless the responses cover all
- * partitions of the coordinators' topic. An Apache Kafka broker is assumed to cover those that it led both before and
- * after the request, which cannot be checked if the user may not describe the topic.
+ * partitions of the coordinators' topic. An Apache Kafka broker is assumed to cover a partition if it is the leader both
+ * before and after the request. Without Describe permission on the topic, this cannot be checked.
  * @param what the plural noun for the items
  */
 export async function listCompletely<T>(

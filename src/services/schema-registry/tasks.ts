@@ -96,8 +96,8 @@ export const formatSchema = task(
 );
 
 /**
- * Takes the comma-separated names that a schema and its predecessor reserve. Returns those that are no longer reserved,
- * and those that top-level fields use.
+ * Compares the comma-separated reserved field names of a schema (`now`) and its previous version (`before`). Returns
+ * the names that are no longer reserved, and the reserved names that top-level fields use.
  */
 export const checkReserved = task(
   'reserved',
