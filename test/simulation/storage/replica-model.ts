@@ -232,7 +232,9 @@ export class ReplicaModel {
       ({ kind, baseOffset }) => kind !== 'plain' && baseOffset < log.localStartOffset,
     );
     const openFrom = producers.get(0)?.currentTransactionFirstOffset ?? -1;
-    for (const batch of remote?.kind === 'transactional' ? [remote, ...served] : served) {
+    // In a log without remote storage, that batch may contain the start offset, and compaction may have removed it.
+    const isRemoteKept = remote?.kind === 'transactional' && !this.compactedAway.has(remote);
+    for (const batch of isRemoteKept ? [remote, ...served] : served) {
       const { baseOffset, nextOffset, epoch, producerId, kind } = batch;
       const found = log.epochForOffset(nextOffset - 1);
       if (nextOffset <= this.mostStart) continue;
