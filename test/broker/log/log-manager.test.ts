@@ -30,6 +30,25 @@ function bench(options: Partial<LogManagerOptions> = {}) {
 const text = async (fs: MemoryFileSystem, path: string) => (await fs.readFile(path)).toString();
 const names = async (fs: MemoryFileSystem, path: string) => (await fs.list(path)).map(({ name }) => name).sort();
 
+/** Creates a log with the record `a` in two directories. Each copy then gets its own records, `two` in a later epoch. */
+async function duplicated(one: string[], two: string[]) {
+  const dirs = ['/one', '/two'];
+  const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
+  const logs = await open();
+  await append(await logs.getOrCreate(ORDERS, TOPIC_ID, '/one'), batch(['a']));
+  await logs.close();
+  await fs.makeDirectory('/two/orders-0');
+  for (const name of await names(fs, '/one/orders-0')) {
+    await fs.writeFile(`/two/orders-0/${name}`, fs.startup.readFile(`/one/orders-0/${name}`)!);
+  }
+  for (const [epoch, [dir, values]] of [['/one', one] as const, ['/two', two] as const].entries()) {
+    const alone = await open({ dirs: [dir] });
+    for (const value of values) await append(alone.get(ORDERS)!, batch([value]), 'client', epoch + 1);
+    await alone.close();
+  }
+  return { fs, open, dirs };
+}
+
 describe('LogManager', () => {
   it("creates a partition's log only once, and stores the topic ID with it", async () => {
     const { fs, open } = bench();
@@ -207,21 +226,37 @@ describe('LogManager', () => {
     { what: 'neither is assigned', one: ['c'], two: ['b'], serves: '/two', left: /-stray$/, assigned: '/lost' },
   ])('loses no records if a partition has a log in two directories ($what)', async (each) => {
     const { one, two, serves, left, assigned = '/one' } = each;
-    const dirs = ['/one', '/two'];
-    const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
-    const logs = await open();
-    await append(await logs.getOrCreate(ORDERS, TOPIC_ID, '/one'), batch(['a']));
-    await logs.close();
-    await fs.makeDirectory('/two/orders-0');
-    for (const name of await names(fs, '/one/orders-0')) {
-      await fs.writeFile(`/two/orders-0/${name}`, fs.startup.readFile(`/one/orders-0/${name}`)!);
-    }
-    for (const [epoch, [dir, values]] of [['/one', one] as const, ['/two', two] as const].entries()) {
-      const alone = await open({ dirs: [dir] });
-      for (const value of values) await append(alone.get(ORDERS)!, batch([value]), 'client', epoch + 1);
-      await alone.close();
-    }
+    const { fs, open, dirs } = await duplicated(one, two);
     const both = await open({ topicName: () => 'orders', assignedDirectory: () => assigned });
+    expect(both.get(ORDERS)?.directory).toBe(`${serves}/orders-0`);
+    await both.close();
+    const found = await Promise.all(dirs.map((dir) => names(fs, dir)));
+    expect(found.flat().filter((name) => /^orders-0\./.test(name))).toEqual([expect.stringMatching(left)]);
+  });
+
+  const assignedToOne = { topicName: () => 'orders', assignedDirectory: () => '/one' };
+
+  it('keeps records deleted when a longer duplicate replaces the assigned log', async () => {
+    const { fs, open } = await duplicated([], ['b']);
+    const alone = await open({ dirs: ['/one'] });
+    alone.get(ORDERS)!.updateHighWatermark(1);
+    alone.get(ORDERS)!.incrementLogStartOffset(1);
+    await alone.close();
+    for (const when of ['at first', 'after a kill']) {
+      const log = (await open(assignedToOne)).get(ORDERS)!;
+      expect([log.directory, log.logStartOffset, log.logEndOffset], when).toEqual(['/two/orders-0', 1, 2]);
+      fs.kill();
+    }
+  });
+
+  it.each([
+    { what: 'an old copy', one: ['c'], two: [], serves: '/one', left: /-delete$/ },
+    { what: 'a longer log', one: [], two: ['b'], serves: '/two', left: /-stray$/ },
+    { what: 'a later leader epoch', one: ['c'], two: ['b'], serves: '/two', left: /-stray$/ },
+  ])('serves $serves if the assigned log is a stray and /two has $what', async ({ one, two, serves, left }) => {
+    const { fs, open, dirs } = await duplicated(one, two);
+    await (await open({ dirs: ['/one'], topicName: () => undefined })).close();
+    const both = await open(assignedToOne);
     expect(both.get(ORDERS)?.directory).toBe(`${serves}/orders-0`);
     await both.close();
     const found = await Promise.all(dirs.map((dir) => names(fs, dir)));

@@ -40,12 +40,12 @@ it('three replicas lose nothing to crashes, failed flushes and lost segment file
   await runStorageCluster(1, 1);
 });
 
-it.each([1, 2, 5, 7, 20, 31, 93, 682683802, 682684531, 682684252, 682681594, 682682599, 682683137, 682683811])(
-  'a log keeps its promises through dozens of crashes in a row (seed %i)',
-  async (seed) => {
-    expect((await runReplica(seed)).faults['checked startups']).toBeGreaterThan(10);
-  },
-);
+it.each([
+  1, 2, 5, 7, 20, 31, 93, 682683802, 682684531, 682684252, 682681594, 682682599, 682683137, 682683811, 514185103,
+  514186322, 514187255,
+])('a log keeps its promises through dozens of crashes in a row (seed %i)', async (seed) => {
+  expect((await runReplica(seed)).faults['checked startups']).toBeGreaterThan(10);
+});
 
 it.each([2, 3])('an outage destroys no record that a disk still has (seed %i)', { tags: 'long' }, async (seed) => {
   await runOutage(seed);

@@ -181,6 +181,10 @@ export class LogDirectory {
     return this.#setOffset(RECOVERY_POINTS, tp, offset);
   }
 
+  setLogStart(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(LOG_STARTS, tp, offset);
+  }
+
   setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
@@ -308,7 +312,7 @@ export class LogDirectory {
    */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
-    if (this.logStart(tp) > offset) await this.#setOffset(LOG_STARTS, tp, offset);
+    if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
   }
 
   /** Writes the clean shutdown marker, so that the next startup skips recovery. */

@@ -105,7 +105,7 @@ export class LogDiscovery {
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
   }
 
-  async #loadOne(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
+  async #loadOne(topicPartition: TopicPartition, home: LogDirectory, wasStray = false): Promise<void> {
     const { logs, opener, logger } = this.#options;
     const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
@@ -125,7 +125,7 @@ export class LogDiscovery {
       return;
     }
     const other = logs.get(name);
-    logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held));
+    logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held, wasStray));
   }
 
   /**
@@ -157,18 +157,21 @@ export class LogDiscovery {
 
   /**
    * Restores a stray log if the metadata now assigns it to this directory. This happens if an earlier startup set it
-   * aside based on stale metadata.
+   * aside based on stale metadata. A copy in another directory does not prevent that, because it may be an old one.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
     const topicId = await this.#topicIdIn(directory);
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
     const log = partitionName(topicPartition);
-    if (!logs.has(log) && home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id) {
-      await fs.rename(directory, pathOf(topicPartition, home));
+    const path = pathOf(topicPartition, home);
+    const isAssigned = home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id;
+    const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
+    if (isAssigned && isSameTopic && !(await fs.exists(path))) {
+      await fs.rename(directory, path);
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');
-      await this.#loadOne(topicPartition, home);
+      await this.#loadOne(topicPartition, home, true);
       return;
     }
     logger.warn(
@@ -198,8 +201,10 @@ export class LogDiscovery {
    * by the metadata is used, unless the other log contains all of its records and more. Duplicates can result from a
    * crash near the end of a move between directories, from a log directory that was temporarily missing, or from an old
    * copy of a directory. If neither is assigned, as after a reassignment, the later leader epoch decides.
+   * @param wasStray whether `found` was just restored. It may have been set aside long ago, so it also yields to a later
+   * leader epoch, and is then set aside again.
    */
-  async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
+  async #settleDuplicate(loaded: HeldLog, found: HeldLog, wasStray: boolean): Promise<HeldLog> {
     const { assignedDirectory } = this.#options;
     const { topicPartition, topicId } = found.log;
     const assigned = assignedDirectory?.(topicId, topicPartition);
@@ -220,12 +225,17 @@ export class LogDiscovery {
       );
     }
     const isLater = (found.log.latestEpoch() ?? -1) > (loaded.log.latestEpoch() ?? -1);
-    const [named, other] = isAssigned(found) || (isLater && !isAssigned(loaded)) ? [found, loaded] : [loaded, found];
+    const isOutdated =
+      wasStray && (found.log.latestEpoch() ?? Number.POSITIVE_INFINITY) < (loaded.log.latestEpoch() ?? -1);
+    const isPreferred = isAssigned(found) ? !isOutdated : isLater && !isAssigned(loaded);
+    const [named, other] = isPreferred ? [found, loaded] : [loaded, found];
     // Use the other log if the assigned one is empty, stale or damaged, so that the other log's records are not lost.
     const mayLack = other.log.logEndOffset > named.log.logEndOffset || named.log.damagedFrom !== undefined;
     const isBehind = mayLack && !holdsAllOf(named.log, other.log) && holdsAllOf(other.log, named.log);
     const [right, spare] = isBehind ? [other, named] : [named, other];
-    if (holdsAllOf(right.log, spare.log) && spare.log.holes.isEmpty) return this.#keepOnly(right, spare);
+    if (isBehind && !(await this.#beforeLeaving(spare, () => inheritStart(right, spare.log)))) return right;
+    const isRedundant = holdsAllOf(right.log, spare.log) && spare.log.holes.isEmpty;
+    if (isRedundant && !(wasStray && spare === found)) return this.#keepOnly(right, spare);
     await this.#setAside(
       spare,
       `${right.log.directory} is being served, and a duplicate log of the partition differs from it`,
@@ -235,9 +245,21 @@ export class LogDiscovery {
 
   /** Removes a duplicate log, once the log that replaces it is durable. */
   async #keepOnly(kept: HeldLog, spare: HeldLog): Promise<HeldLog> {
-    try {
+    const complete = async (): Promise<void> => {
       await kept.log.inheritDiscarded(spare.log);
       await kept.log.flush();
+    };
+    if (!(await this.#beforeLeaving(spare, complete))) return kept;
+    await this.#options.remover.remove(spare);
+    await spare.home.forget([spare.log.topicPartition]);
+    return kept;
+  }
+
+  /** Runs a step that must succeed before a duplicate log goes. If it fails, closes that log and returns false. */
+  async #beforeLeaving(spare: HeldLog, step: () => Promise<void>): Promise<boolean> {
+    try {
+      await step();
+      return true;
     } catch (err) {
       const fields = { err, directory: spare.log.directory };
       this.#options.logger.warn(
@@ -245,11 +267,8 @@ export class LogDiscovery {
         'keeping a duplicate log, because the other copy could not be completed and flushed',
       );
       await spare.log.abandon();
-      return kept;
+      return false;
     }
-    await this.#options.remover.remove(spare);
-    await spare.home.forget([spare.log.topicPartition]);
-    return kept;
   }
 
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
@@ -288,6 +307,16 @@ export class LogDiscovery {
     logger.warn({ path, topicId: right }, 'rewrote a corrupt partition.metadata');
     return right;
   }
+}
+
+/** Stores the start offset of a replaced log in its replacement, which may have missed a DeleteRecords request. */
+async function inheritStart({ log, home }: HeldLog, replaced: Log): Promise<void> {
+  const start = Math.min(replaced.logStartOffset, log.logEndOffset);
+  if (start === 0) return;
+  log.updateHighWatermark(Math.max(log.highWatermark, start));
+  log.incrementLogStartOffset(start);
+  await log.saveManifest();
+  await home.setLogStart(log.topicPartition, log.logStartOffset);
 }
 
 /**
