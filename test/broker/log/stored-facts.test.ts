@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
+import { ATTRIBUTES, COUNT, CRC, LAST_OFFSET_DELTA, MAGIC } from '../../../protocol/records/layout.ts';
 import { dataSafetyFindings } from '../../../src/broker/health/data-safety.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { formatOffsets } from '../../../src/broker/log/directories/checkpoint-file.ts';
@@ -571,6 +571,54 @@ it.each([
   fs.remount();
   const again = (await open()).get(ORDERS)!;
   expect([again.logEndOffset, again.damagedFrom === 5]).toEqual([logEndOffset, zeros === 0]);
+});
+
+describe('an unflushed batch that ends in zeros', () => {
+  const counter = [{ timestamp: NOW, key: null, value: Buffer.from([1, 2, 3, 0, 0, 0, 0]) }];
+
+  /** Reboots with `damaged` between the offsets 4 and 7. Returns the log end offset and the start of the hole. */
+  async function recover(damaged: Buffer, baseOffset = 5): Promise<string> {
+    const { fs, log, open } = await threeSegments();
+    await log.abandon();
+    damaged.writeBigInt64BE(BigInt(baseOffset));
+    const around = [4, 7].map((offset) => batch(['v'], { baseOffset: offset }));
+    await fs.writeFile(segment(4), Buffer.concat([around[0]!, damaged, around[1]!]));
+    fs.remount();
+    const again = (await open()).get(ORDERS)!;
+    return `end ${again.logEndOffset}, hole ${again.damagedFrom}`;
+  }
+
+  it.each([
+    ['a transaction marker', () => marker('commit', 7)],
+    ['a binary value', () => buildBatch(counter)],
+    ['gzip', () => batch(['v'], { compression: 'gzip' })],
+    ['lz4', () => batch(['v'], { compression: 'lz4' })],
+    ['no records', () => buildBatch([], { lastOffsetDelta: 0, producerId: 7, producerEpoch: 0, baseSequence: 0 })],
+  ])('becomes a hole if one byte has changed: %s', async (_, build) => {
+    expect(build().readUInt16BE(build().length - 2)).toBe(0);
+    const missed: string[] = [];
+    const { length } = build();
+    for (const at of [MAGIC, CRC, CRC + 3, ATTRIBUTES, LAST_OFFSET_DELTA, COUNT, length - 9, length - 3, length - 2]) {
+      for (const mask of [0x80, 0x55]) {
+        const damaged = build();
+        damaged[at]! ^= mask;
+        const outcome = await recover(damaged);
+        if (outcome !== 'end 8, hole 5') missed.push(`byte ${at} ^ ${mask}: ${outcome}`);
+      }
+    }
+    expect(missed).toEqual([]);
+  });
+
+  it('becomes a hole if it has changed after an offset gap', async () => {
+    const damaged = marker('commit', 7);
+    damaged[LAST_OFFSET_DELTA]! ^= 0x80;
+    expect(await recover(damaged, 6)).toBe('end 8, hole 5');
+  });
+
+  it.each([2, 3, 10, 30, 60])('truncates the log if its last %i bytes were not written', async (lostBytes) => {
+    const torn = marker('commit', 7, 3);
+    expect(await recover(torn.fill(0, torn.length - lostBytes))).toBe('end 5, hole undefined');
+  });
 });
 
 describe('a second copy of a log', () => {

@@ -6,7 +6,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
-import { crc32c, extendChecksum } from '../../../../protocol/records/crc32c.ts';
+import { crc32c, extendChecksum, findChangedByte } from '../../../../protocol/records/crc32c.ts';
 import { ATTRIBUTES, COMPRESSION_MASK, COUNT, CRC, LENGTH } from '../../../../protocol/records/layout.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -108,15 +108,34 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
  * Whether a corrupt range is one batch that reached the disk in full and was changed later. A lost write leaves zeros,
  * from the start of a write or a sector to the end of one.
  */
-export async function wasWritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
+export async function wasWritten(segment: Segment, part: DamagedPart): Promise<boolean> {
+  const { position, end, offset, nextOffset } = part;
   const size = end - position;
   if (end === segment.sizeInBytes || size < BATCH_HEADER_BYTES || size > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(size);
   await segment.readInto(bytes, position);
-  const isFramed = readInt64(bytes, 0) === offset && LOG_OVERHEAD_BYTES + readInt32(bytes, LENGTH) === size;
+  // The batch may follow a gap that compaction has left on the leader.
+  const baseOffset = readInt64(bytes, 0);
+  const isInOrder = baseOffset >= offset && baseOffset < nextOffset;
+  const isFramed = isInOrder && LOG_OVERHEAD_BYTES + readInt32(bytes, LENGTH) === size;
+  if (!isFramed || bytes.includes(BLANK, LOG_OVERHEAD_BYTES)) return false;
   // A batch without records ends in its record count, whose zeros are no sign of a lost write.
   const contentEnd = size === BATCH_HEADER_BYTES ? COUNT : size;
-  return isFramed && !bytes.includes(BLANK, LOG_OVERHEAD_BYTES) && bytes.readUInt16BE(contentEnd - 2) !== 0;
+  return bytes.readUInt16BE(contentEnd - 2) !== 0 || hasIntactEnd(bytes);
+}
+
+/**
+ * Whether the checksum shows that the zeros at the end of a corrupt batch are its own, because it locates the damage
+ * before them. Many batches end in zeros: transaction markers, metadata records, gzip and LZ4 data, and binary values.
+ */
+function hasIntactEnd(batch: Buffer): boolean {
+  const content = batch.subarray(ATTRIBUTES);
+  const checksum = batch.readUInt32BE(CRC);
+  // If the checksums differ in at most one byte, the damage is in the stored one, or in a field that it does not cover.
+  const difference = crc32c(content) ^ checksum;
+  if ([0, 8, 16, 24].some((shift) => (difference & ~(0xff << shift)) === 0)) return true;
+  const changed = findChangedByte(content, checksum);
+  return changed !== undefined && changed <= content.findLastIndex((byte) => byte !== 0);
 }
 
 /**
