@@ -114,6 +114,32 @@ test('a powered-off host does not respond, and resets stale connections after it
   expect(log[1]).toMatch(/^ECONNRESET/);
 });
 
+test.each(['killed', 'powerOff'] as const)(
+  'a process that handles one last event after %s() cannot reconnect, even once its host restarts',
+  async (stop) => {
+    const { time, network, a, servers, dial } = await world();
+    const { socket } = dial();
+    await time.advance(100);
+    let reconnected: string[] | undefined;
+    socket.on('error', () => {
+      reconnected = dial().log;
+    });
+    // The error event is already queued when the process stops.
+    network.reset('a', 'b');
+    a[stop]();
+    await time.advance(100);
+    a.powerOn();
+    await time.advance(10_000);
+    network.reset('a', 'b');
+    await time.advance(100);
+    expect(reconnected).toEqual([]);
+    expect(servers).toHaveLength(1);
+    const { log } = dial();
+    await time.advance(100);
+    expect(log[0]).toMatch(/^connected/);
+  },
+);
+
 test('a connection reset is reported at both ends', async () => {
   const { time, network, servers, dial } = await world();
   const { log } = dial();

@@ -185,6 +185,8 @@ export class SimulatedHost implements Network {
   readonly #ports = new Map<number, Listening>();
   readonly #sockets = new Set<SimulatedSocket>();
   #isOn = true;
+  /** False from a kill or a power loss until the next `powerOn`. */
+  #hasProcess = true;
   #lastPort = FIRST_FREE_PORT - 1;
 
   constructor(name: string, address: string, network: SimulatedNetwork) {
@@ -203,6 +205,7 @@ export class SimulatedHost implements Network {
 
   /** Simulates killing the host's processes: its connections are closed and its ports refuse new connections. */
   killed(): void {
+    this.#hasProcess = false;
     this.#ports.clear();
     for (const socket of [...this.#sockets]) socket.abandon();
   }
@@ -210,12 +213,14 @@ export class SimulatedHost implements Network {
   /** Simulates a power loss: the host is unreachable until `powerOn` and loses all connection state. */
   powerOff(): void {
     this.#isOn = false;
+    this.#hasProcess = false;
     this.#ports.clear();
     for (const socket of [...this.#sockets]) socket.vanish();
   }
 
   powerOn(): void {
     this.#isOn = true;
+    this.#hasProcess = true;
     this.#network.flow();
   }
 
@@ -256,6 +261,9 @@ export class SimulatedHost implements Network {
     const local = { address: to === this ? '127.0.0.1' : this.address, port: this.#freePort() };
     const remote = { address: to === this ? '127.0.0.1' : (to?.address ?? host), port };
     const socket = new SimulatedSocket({ local, remote, allowHalfOpen: false });
+    // A stopped process still runs the callbacks that were already queued. A socket that it opens must stay silent,
+    // because any later event would revive the process alongside its successor, on the same disk.
+    if (!this.#hasProcess) return socket;
     this.#add(socket);
     socket.once('connect', onConnect);
     if (to === undefined) socket.destroy(networkError('ENOTFOUND', 'getaddrinfo', host, port));
