@@ -53,10 +53,16 @@ export class ConnectionPool {
     }
   }
 
-  /** Closes all connections. Pending requests are rejected; later requests reconnect. */
-  disconnect(): void {
-    for (const { close } of this.#connections.values()) close();
-    this.#connections.clear();
+  /**
+   * Closes the connections whose names start with `prefix`, or all of them by default. Pending requests are rejected;
+   * later requests reconnect.
+   */
+  disconnect(prefix = ''): void {
+    for (const [name, { close }] of this.#connections) {
+      if (!name.startsWith(prefix)) continue;
+      this.#connections.delete(name);
+      close();
+    }
   }
 
   /** Closes all connections permanently. */

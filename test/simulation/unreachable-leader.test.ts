@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
-import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
+import { BrokerCluster, CLIENT, imageOf, SOON_MS } from './broker-cluster.ts';
 
 /**
  * The failover must happen sooner than `replica.lag.time.max.ms`, after which the leader would be the only in-sync
@@ -15,9 +15,13 @@ const FAILOVER_MS = 12_000;
 const CLOSED_PORT = 1;
 
 /** Starts a cluster with the topic `orders`, which has one partition for each of the given replica assignments. */
-async function cluster(...assignments: number[][]) {
+function cluster(...assignments: number[][]) {
+  return clusterWith({}, assignments);
+}
+
+async function clusterWith(settings: Record<string, string>, assignments: number[][]) {
   const world = new BrokerCluster(1);
-  await world.boot([1, 2, 3, 4], [4], { 'leader.imbalance.check.interval.seconds': '5' });
+  await world.boot([1, 2, 3, 4], [4], { 'leader.imbalance.check.interval.seconds': '5', ...settings });
   const client = world.newClient();
   const topic = {
     ...{ name: 'orders', numPartitions: -1, replicationFactor: -1 },
@@ -25,7 +29,7 @@ async function cluster(...assignments: number[][]) {
   };
   await world.finish((await world.finish(client.broker(4))).send(api.createTopics, { topics: [topic] }));
   await world.run(1000);
-  const partitions = () => [...imageOf(world.nodes[3]!).topicsByName.get('orders')!.partitions.values()];
+  const partitions = () => [...imageOf(world.nodes.at(-1)!).topicsByName.get('orders')!.partitions.values()];
   const leaders = () => partitions().map(({ leader }) => leader);
   const epochs = () => partitions().map(({ leaderEpoch }) => leaderEpoch);
   /** Writes to partition 0 with acks=all. */
@@ -71,6 +75,22 @@ it('a broker that can fetch from other brokers but cannot accept connections reg
   expect(epochs()).toEqual([1]);
   for (const remove of rules) remove();
   await world.until('the preferred replica leads again', () => leaders()[0] === 1, SOON_MS);
+});
+
+it('a follower does not wait for a fetch that its leader received before a power failure', async () => {
+  // Without a fetch session, the follower sends nothing while a fetch is pending, so it never gets a TCP reset.
+  const settings = { 'max.incremental.fetch.session.cache.slots': '0' };
+  const { world, leaders, produce } = await clusterWith(settings, [[1, 2]]);
+  await produce('kept');
+  await world.run(100);
+  const leader = world.machines[0]!;
+  leader.losePower();
+  world.network.reset(CLIENT, leader.name);
+  await world.until('the follower leads', () => leaders()[0] === 2, FAILOVER_MS);
+  world.start(leader);
+  await world.until('the preferred replica leads again', () => leaders()[0] === 1, FAILOVER_MS);
+  await world.run(100);
+  expect(await produce('next')).toMatchObject({ errorCode: ErrorCode.NONE, baseOffset: 1 });
 });
 
 it('an isolated follower causes no leader change', async () => {

@@ -250,6 +250,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
   });
   running.add('share partitions', () => parts.shares.stop());
   await metadata.addListener(async (image, delta) => {
+    parts.brokerClient.disconnectFromEnded(delta.brokers);
     await brokerMetadata.apply(image, delta);
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();

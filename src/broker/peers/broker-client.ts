@@ -7,7 +7,7 @@ import type { BrokerLink } from '../../client/connection-pool.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
-import type { MetadataImage } from '../metadata/image/image.ts';
+import type { MetadataDelta, MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { Peer } from '../raft/messages.ts';
 import type { NodeClient } from './node-client.ts';
@@ -87,6 +87,16 @@ export class BrokerClient {
     link.close();
     const why = `${hostAndPort(host, port)} is not a Samsa broker, so user requests cannot be forwarded to it: send the request there directly`;
     throw new KafkaError('BROKER_NOT_AVAILABLE', why);
+  }
+
+  /**
+   * Closes the connections to brokers that have restarted or were unregistered. A machine that loses power does not
+   * close its connections, so the requests that it had received would otherwise stay pending until they time out.
+   */
+  disconnectFromEnded(brokers: MetadataDelta['brokers']): void {
+    for (const { before, after } of brokers.values()) {
+      if (before !== null && before.incarnationId !== after?.incarnationId) this.#brokers.disconnectFrom(before);
+    }
   }
 
   /** Rejects all pending and future requests. */

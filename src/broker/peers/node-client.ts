@@ -69,6 +69,12 @@ export class NodeClient {
     this.#connections.disconnect();
   }
 
+  /** Abandons in-flight requests to another node. Later requests reconnect. */
+  disconnectFrom({ endpoints }: Peer): void {
+    const address = endpoints.find(({ name }) => name === this.#options.listenerName);
+    if (address !== undefined) this.#connections.disconnect(`${hostAndPort(address.host, address.port)} `);
+  }
+
   /** Rejects all pending and future requests. */
   close(): void {
     this.#connections.close();

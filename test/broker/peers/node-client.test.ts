@@ -67,7 +67,7 @@ function silentNodes() {
   });
   const node = (id: number) => ({ id, endpoints: [{ name: 'NODES', host: 'localhost', port: 9000 + id }] });
   const ask = (id: number, connection?: string) => client.send(node(id), api.metadata, { topics: [] }, connection);
-  return { client, ask, opened };
+  return { client, node, ask, opened };
 }
 
 it('a slow request delays only the other requests on the same connection', async () => {
@@ -77,6 +77,14 @@ it('a slow request delays only the other requests on the same connection', async
   opened[1]!.response();
   await all[2];
   expect(opened).toHaveLength(3);
+});
+
+it('disconnecting from one node closes all connections to it, and no others', async () => {
+  const { client, node, ask, opened } = silentNodes();
+  void Promise.all([ask(1, 'slow'), ask(1, 'heartbeats'), ask(2, 'slow')]);
+  await expect.poll(() => opened.length).toBe(3);
+  client.disconnectFrom(node(1));
+  await expect.poll(() => opened.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
 });
 
 it('a pending connection attempt can be abandoned, and its connection is closed if it opens later', async () => {
