@@ -76,6 +76,8 @@ const shapes = {
   aliases: (i) => [record('CONFIG', `a${shuffled(i)}`, { alias: 's' })],
   'alias chains': (i) => [record('CONFIG', i ? `a${i}` : 's', { alias: `a${i + 1}` })],
   'long aliases': (i) => [record('CONFIG', `a${i}`, { alias: long(i, 16_400) })],
+  'long alias names': (i) => [record('CONFIG', long(shuffled(i), 15_000), { alias: 's' })],
+  'long contexts': (i) => [context(`.${long(shuffled(i), 15_000)}`)],
   defaults: (i) => [record('CONFIG', ['', 's', `a${i}`][Math.min(i, 2)], defaults(i ? 'default' : 'override', 4800))],
   'large defaults': (i) => [
     record('CONFIG', ['', 's', `a${i}`][Math.min(i, 2)], defaults(i ? 'default' : 'override', 18_000)),
@@ -249,7 +251,7 @@ async function measure(name, { mib, verbose, 'abandon-ms': abandonMs }) {
   writeFileSync('/proc/self/clear_refs', '5');
   const [startMib, startHeap] = [memoryMib('VmRSS'), process.memoryUsage().heapUsed];
   if ((await send('GET', '/config', undefined, Number.POSITIVE_INFINITY)) !== 200 || routes.length === 0)
-    throw new Error(`${name}: the registry did not load`);
+    throw new Error(`${name}: the registry did not load: ${results[0].report}`);
   globalThis.gc();
   const stateMib = Math.round((process.memoryUsage().heapUsed - startHeap) / 2 ** 20);
   for (const each of requestsTo(routes, readNames)) await send(...each);

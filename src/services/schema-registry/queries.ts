@@ -1,5 +1,7 @@
 /** Version lookups that throw the same not-found errors as Confluent's registry. */
 import { highestIdsRecord } from '../../client/schemas-topic.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
@@ -19,6 +21,24 @@ export function* filtered<T>(items: Iterable<T>, matches: (item: T) => boolean, 
     yield;
   }
   return found;
+}
+
+/** Requests share the sorting of a list, both its progress and its result. */
+const sortings = new WeakMap<readonly string[], OrderedMap<string, string>>();
+
+/**
+ * Sorts a list of distinct names from the state. This takes one step per name, because names with a long common prefix
+ * are slow to compare.
+ */
+export function* sorted(names: readonly string[]): Scan<Iterable<string>> {
+  if (names.length < 2) return names;
+  const done = getOrInsert(sortings, names, () => new OrderedMap((a, b) => (a < b ? -1 : Number(a !== b))));
+  while (done.size < names.length) {
+    const name = names[done.size]!;
+    done.set(name, name);
+    yield;
+  }
+  return done.values();
 }
 
 export function* newestFirst<T>(versions: readonly T[]): Generator<T> {

@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { Call } from '../../../src/services/http/schema-registry/call.ts';
 import { sourceOf } from '../../../src/services/schema-registry/parser.ts';
-import { permanentDeletion } from '../../../src/services/schema-registry/queries.ts';
+import { permanentDeletion, sorted } from '../../../src/services/schema-registry/queries.ts';
 import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.ts';
 import { contextRecord, schemaKey, subjectRecord } from '../../../src/services/schema-registry/store/records.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
@@ -66,14 +66,24 @@ test.each(['rev', 'confluent:version'])('metadata is not serialized for each ver
 
 test('lists are built once per change', () => {
   const { state, put } = setUp();
-  const lists = () => [state.subjects(), state.versions('s'), state.withId('.', 1)];
+  const lists = () => [state.subjects(), state.versions('s'), state.withId('.', 1), state.allContexts()];
   put('s', 3);
   put('s', 1);
   for (const [at, list] of lists().entries()) expect(lists()[at]).toBe(list);
   put('s', 2);
   put('a', 1);
-  expect(lists().map(({ length }) => length)).toEqual([2, 3, 4]);
+  state.apply(contextRecord('.c'), 0);
+  expect(lists().map(({ length }) => length)).toEqual([2, 3, 4, 2]);
   expect(state.versions('s').map(({ version }) => version)).toEqual([1, 2, 3]);
+});
+
+test('subjects are sorted one per step, and requests share the work', () => {
+  const { state, put } = setUp();
+  for (const subject of ['b', 'c', 'B', 'a']) put(subject, 1);
+  const first = sorted(state.subjects());
+  first.next();
+  expect([...sorted(state.subjects())]).toHaveLength(3);
+  expect([...first.next().value!]).toEqual(['B', 'a', 'b', 'c']);
 });
 
 test('a large deletion is applied in steps, and before the next record', () => {

@@ -2,10 +2,10 @@
 import { rulesOf } from '../../../client/schema-content.ts';
 import { deleteContext } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
-import { versionsWithId } from '../../schema-registry/queries.ts';
+import { filtered, sorted, versionsWithId } from '../../schema-registry/queries.ts';
 import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
-import { contextOf, DEFAULT_CONTEXT, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
+import { contextOf, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
 import { SCHEMA_TYPES } from '../../schema-registry/tasks.ts';
 import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
 import { prefixOf } from './subjects.ts';
@@ -26,7 +26,7 @@ export function schemaRoutes(routes: Routes): void {
     return [...ids].map(([context, id]) => ({ context, id }));
   });
   routes.add('GET /contexts', async (call) => {
-    const all = [DEFAULT_CONTEXT, ...(await call.read()).contexts].sort();
+    const all = await call.run(sorted((await call.read()).allContexts()));
     return call.page(all, (each) => (each.startsWith(call.query('contextPrefix') ?? '') ? each : undefined));
   });
   routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
@@ -41,9 +41,9 @@ async function listSchemas(call: Call) {
   const hasPrefix = prefixMatcher(prefixOf(call, ''));
   const ruleType = call.query('ruleType');
   function* versions(): Generator<object | undefined> {
-    for (const subject of state.subjects()) {
+    for (const subject of yield* sorted(state.subjects())) {
       yield;
-      const aliases = call.flag('aliases') ? state.aliasesOf(subject).filter(hasPrefix).sort() : [];
+      const aliases = call.flag('aliases') ? yield* filtered(yield* sorted(state.aliasesOf(subject)), hasPrefix) : [];
       if (!hasPrefix(subject) && aliases.length === 0) continue;
       const all = state.versions(subject, call.flag('deleted'));
       for (const each of call.flag('latestOnly') ? all.slice(-1) : all) {

@@ -9,6 +9,7 @@ import {
   LATEST,
   newestFirst,
   parseVersion,
+  sorted,
   versionOf,
   versionsOf,
 } from '../../schema-registry/queries.ts';
@@ -23,7 +24,8 @@ export function subjectRoutes(routes: Routes): void {
     const isListed = (subject: string): boolean =>
       state.versions(subject).length > 0 ? !call.flag('deletedOnly') : call.flag('deleted') || call.flag('deletedOnly');
     const hasPrefix = prefixMatcher(prefixOf(call, ':*:'));
-    return call.page(state.subjects(), (subject) => (hasPrefix(subject) && isListed(subject) ? subject : undefined));
+    const all = await call.run(sorted(state.subjects()));
+    return call.page(all, (subject) => (hasPrefix(subject) && isListed(subject) ? subject : undefined));
   });
   routes.add('POST /subjects/:subject', async (call) => {
     const state = await call.read();

@@ -35,7 +35,8 @@ export class RegistryState {
   /** Numbers that increase in the order of `contexts`. */
   readonly #contextRanks = new Map<string, number>();
   readonly #subjects = new Map<string, Subject>();
-  #sortedSubjects: readonly string[] | undefined;
+  #subjectList: readonly string[] | undefined;
+  #contextList: readonly string[] | undefined;
   readonly #aliases = new Index<string>();
   readonly #byId = new Index<SchemaVersion>();
   readonly #byIdAndName = new Index<SchemaVersion>();
@@ -67,10 +68,16 @@ export class RegistryState {
     }
   }
 
-  /** Returns all subjects in sorted order, including those whose versions are all soft-deleted. */
+  /** Returns all subjects in no particular order, including those whose versions are all soft-deleted. */
   subjects(): readonly string[] {
-    this.#sortedSubjects ??= [...this.#subjects.keys()].sort();
-    return this.#sortedSubjects;
+    this.#subjectList ??= [...this.#subjects.keys()];
+    return this.#subjectList;
+  }
+
+  /** Returns the default context and the members of `contexts`. */
+  allContexts(): readonly string[] {
+    this.#contextList ??= [DEFAULT_CONTEXT, ...this.contexts];
+    return this.#contextList;
   }
 
   /** A subject's versions, oldest first. */
@@ -193,6 +200,7 @@ export class RegistryState {
         return subjectKey('MODE', subject);
       case 'CONTEXT':
         if (typeof key.context !== 'string') return undefined;
+        this.#contextList = undefined;
         if (value === null) this.contexts.delete(key.context);
         else if (key.context !== DEFAULT_CONTEXT) this.contexts.add(key.context);
         if (!this.contexts.has(key.context)) this.#contextRanks.delete(key.context);
@@ -240,7 +248,7 @@ export class RegistryState {
     const { subject, version, id } = stored;
     this.#remove(subject, version);
     const found = getOrInsert(this.#subjects, subject, (): Subject => {
-      this.#sortedSubjects = undefined;
+      this.#subjectList = undefined;
       return { byNumber: new Map(), sorted: undefined };
     });
     found.byNumber.set(integerKey(version), stored);
@@ -257,7 +265,7 @@ export class RegistryState {
     found.sorted = undefined;
     if (found.byNumber.size === 0) {
       this.#subjects.delete(subject);
-      this.#sortedSubjects = undefined;
+      this.#subjectList = undefined;
     }
     for (const [index, key] of this.#entriesOf(stored)) index.delete(key, stored);
   }
