@@ -107,6 +107,10 @@ export class ConnectionRequestContext implements RequestContext {
     return this.#turn.acceptsFileRegions;
   }
 
+  get streamsFileRegions(): boolean {
+    return this.#turn.streamsFileRegions === true;
+  }
+
   onDisconnect(callback: () => void): () => void {
     return this.connection.onClose(callback);
   }

@@ -95,7 +95,6 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
   const options = {
     // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
     client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
-    isForwarded: context.isForwarded,
     maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
     maxRoomWaitMs: request.maxWaitMs > 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : MAX_ROOM_WAIT_MS,
     minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
@@ -114,6 +113,7 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
     closestReplica: closestReplicaTo(request, context, broker),
     // Older Fetch versions do not support zstd, so records must be read into memory to check their codec.
     mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
+    mayStream: context.streamsFileRegions === true && context.apiVersion >= FIRST_ZSTD_VERSION,
     find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
     resumed: broker.scheduler.resumed,
   };

@@ -170,7 +170,6 @@ async function fetchAll(
   const first = shareSessionEpoch % shares.length;
   const options = {
     client: session.client,
-    isForwarded: context.isForwarded,
     memberId: session.memberId,
     maxRecords,
     prefetchRecords: request.prefetchRecords,

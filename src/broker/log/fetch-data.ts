@@ -27,6 +27,8 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
+  /** Whether to return a file region even for batches that are cached, small or cannot be sent without a copy. */
+  readonly isStreamed?: boolean;
   /** Whether a `logEnd` read fails at a hole, as all others do. */
   readonly stopsAtHoles?: boolean;
   /** The client whose turns and share of resources a remote read, or a search for aborted transactions, uses. */

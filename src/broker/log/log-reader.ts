@@ -75,7 +75,8 @@ export class LogReader {
     if (hole !== undefined && hole.from <= from) throw lostIn(name, hole);
     const bound = Math.min(this.#bound(limits.isolation), hole?.from ?? Number.POSITIVE_INFINITY);
     const segment = this.#log.segments.floor(from)?.[1];
-    const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
+    const tail =
+      limits.isStreamed === true ? undefined : this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
     const data = await (tail === undefined
       ? this.#readSegments(from, bound, limits).catch((error: unknown) => {
           if (isCorruption(error)) this.#onCorruption(from);
@@ -100,6 +101,7 @@ export class LogReader {
     const abortedTransactions = isolation === 'lastStable' ? [] : null;
     const hasRoom = maxBytes > 0 || minOneMessage;
     if (from >= bound || !hasRoom) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
+    if (limits.isStreamed === true) return undefined;
     if (abortedTransactions !== null && this.#mayHaveAborted(from)) return undefined;
     const tail = this.#log.tail.read(from, bound, maxBytes, minOneMessage);
     if (tail === undefined) return undefined;
@@ -136,7 +138,10 @@ export class LogReader {
     while (segment !== undefined) {
       this.#checkReadable();
       const end = Math.min(bound, this.#log.segments.higher(segment.baseOffset)?.[0] ?? bound);
-      if (limits.mayStayInFile === true && maxBytes >= MIN_REGION_BYTES) {
+      if (
+        limits.isStreamed === true ||
+        (limits.mayStayInFile === true && maxBytes >= MIN_REGION_BYTES && segment.isSendable)
+      ) {
         const located = await this.#locate(segment, from, end, limits);
         if (located !== undefined) return located;
       }
@@ -174,10 +179,10 @@ export class LogReader {
    * are included, because those are never truncated and rewritten.
    */
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
-    if (!segment.isSendable) return undefined;
+    const minBytes = limits.isStreamed === true ? 1 : MIN_REGION_BYTES;
     const committed = Math.min(bound, this.#log.highWatermark);
     const found = await this.#orFail(
-      locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes, limits.minOneMessage),
+      locateBatches(segment, from, committed, minBytes, limits.maxBytes, limits.minOneMessage),
     );
     if (found === undefined) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
@@ -200,8 +205,8 @@ export class LogReader {
     const abortedTransactions = await this.#abortedSearch(from, limits).completeList(nextOffset);
     if (abortedTransactions !== undefined) return { records: [], region, sizeInBytes, nextOffset, abortedTransactions };
     // A long list can be shortened only if the records are read. The limits are known to allow the first batch.
-    const maxBytes = Math.min(sizeInBytes, LONG_READ_BYTES);
-    return this.read(from, { ...limits, maxBytes, minOneMessage: true, mayStayInFile: false });
+    const maxBytes = Math.min(sizeInBytes, LONG_READ_BYTES, limits.maxBytes);
+    return this.read(from, { ...limits, maxBytes, minOneMessage: true, mayStayInFile: false, isStreamed: false });
   }
 
   async #withAborted(read: TailRead, from: number, limits: ReadLimits): Promise<FetchData> {

@@ -137,7 +137,10 @@ export class ResponseWriter {
       leftBytes -= sent;
       this.#advance(sent);
       if (sent < wanted) {
-        this.#sendPiece(region, Math.min(region.length - this.#sentBytes, sent > 0 ? NEXT_BYTES : PIECE_BYTES));
+        this.#sendPiece(
+          region,
+          Math.min(region.length - this.#sentBytes, sent > 0 ? NEXT_BYTES : (region.pieceBytes ?? PIECE_BYTES)),
+        );
         return;
       }
     }

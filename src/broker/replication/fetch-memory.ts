@@ -1,5 +1,4 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 /** The client name under which the memory used by all follower fetches is tracked. */
 export const FOLLOWERS = 'followers';
@@ -10,26 +9,42 @@ export const THIS_BROKER = 'this broker';
  * limit.
  */
 const FOLLOWERS_RESERVE = 1 / 8;
-/** A fetch can always return a first batch of this size. The tail cache holds none that is larger. */
-const ASSURED_BATCH_BYTES = 2 * 1024 ** 2;
-/** Less for forwarded fetches, because their broker leaves responses unread until it has room for them (ADR 0152). */
-const ASSURED_FORWARDED_BYTES = 32 * 1024;
+/** Up to this size, a batch beyond its client's share is charged to its connection. */
+export const SMALL_BATCH_BYTES = 32 * 1024;
+/** No further large batch is admitted beyond a share while all clients together have this many bytes of them. */
+const OVERDRAFT_BYTES = 128 * 1024 ** 2;
+/** How long an unsent response may keep fetches waiting. It matches the default `request.timeout.ms` of Kafka clients. */
+const OVERDUE_MS = 30_000;
+const CHECK_MS = 1000;
 
-/** Thrown by `FetchMemory.admitBatch`. The read can be repeated once the client has received its other responses. */
-export class NoRoomForBatch extends Error {}
+export interface FetchConnection {
+  close(reason: string): void;
+}
 
 /**
- * Tracks the bytes of fetch responses that were read but not yet sent, across all connections. Once a client has
- * exhausted its share, each of its fetches returns only one batch, so that it still makes progress. Total usage can
- * therefore exceed the limit by what followers hold, `ASSURED_BATCH_BYTES` per connection, and one larger batch per
- * client.
+ * Aborts a read whose batch was not admitted. The read can be repeated once the client has received its other responses.
+ * All reads share this error, because a stack trace would cost more than the refusal.
+ */
+export const NO_ROOM = new Error("the next batch does not fit in the client's share of fetch memory");
+
+/**
+ * Tracks the bytes of fetch responses that were read but not yet sent, across all connections. Beyond its share, a
+ * client can hold one small batch per connection and one large batch in all, so that it still makes progress (ADR 0078).
  */
 export class FetchMemory {
   readonly #limitBytes: number;
   readonly #shares: FairMemory;
   #followerBytes = 0;
-  /** The fetches and remote reads that hold a batch above the assured size, by client. */
-  readonly #batchHolders = new Map<string, Set<object>>();
+  /** The batches beyond a share, by the fetch or remote read that holds them. */
+  readonly #overdrafts = new Map<object, { readonly debtor: string | FetchConnection; readonly largeBytes: number }>();
+  /** The clients and connections that have such a batch. */
+  readonly #debtors = new Set<string | FetchConnection>();
+  #overdraftBytes = 0;
+  /** The large responses that are waiting for their clients, by holder, oldest first. */
+  readonly #unsent = new Map<object, { client: string; connection: FetchConnection; sinceMs: number }>();
+  /** The clients whose fetches have waited since the last check for overdue responses. */
+  readonly #waiting = new Set<string>();
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
   /** @param limitBytes `samsa.fetch.max.in.flight.bytes` */
   constructor(limitBytes: number) {
@@ -49,26 +64,53 @@ export class FetchMemory {
   }
 
   /**
-   * Allows `holder` to exceed its read limit for one batch, which it must then charge with `take`. A large batch has to
-   * fit in the client's share, unless it is the client's only one, so no client depends on another for progress.
-   * Followers are exempt, because they have few connections and one that stalls must not hold up the others.
-   * @throws NoRoomForBatch
+   * Admits a batch for which `holder` has reserved no memory. It must then charge the batch with `take`, and later call
+   * `dismiss`. Followers are exempt, because they have few connections and one that stalls must not hold up the others.
+   * @returns whether the batch was admitted
    */
-  admitBatch(client: string, holder: object, bytes: number, isForwarded = false): void {
-    if (bytes <= (isForwarded ? ASSURED_FORWARDED_BYTES : ASSURED_BATCH_BYTES) || client === FOLLOWERS) return;
-    const holders = getOrInsert(this.#batchHolders, client, () => new Set<object>());
-    const hasOthers = holders.size > (holders.has(holder) ? 1 : 0);
-    if (hasOthers && bytes > this.available(client)) {
-      throw new NoRoomForBatch(`a batch of ${bytes} bytes does not fit in the client's share of fetch memory`);
-    }
-    holders.add(holder);
+  admitBatch(client: string, holder: object, bytes: number, connection?: FetchConnection): boolean {
+    if (client === FOLLOWERS || bytes <= this.available(client)) return true;
+    const isLarge = bytes > SMALL_BATCH_BYTES;
+    const debtor = isLarge ? client : connection;
+    if (debtor === undefined) return true;
+    if (this.#debtors.has(debtor) || this.#overdrafts.has(holder) || (isLarge && this.#isOverdrawn)) return false;
+    const largeBytes = isLarge ? bytes : 0;
+    this.#overdrafts.set(holder, { debtor, largeBytes });
+    this.#debtors.add(debtor);
+    this.#overdraftBytes += largeBytes;
+    return true;
   }
 
-  /** Ends the admission of `holder`, if it has one. */
-  dismiss(client: string, holder: object): void {
-    if (this.#batchHolders.size === 0) return;
-    const holders = this.#batchHolders.get(client);
-    if (holders?.delete(holder) === true && holders.size === 0) this.#batchHolders.delete(client);
+  get #isOverdrawn(): boolean {
+    return this.#overdraftBytes >= OVERDRAFT_BYTES;
+  }
+
+  /** Notes that `holder` keeps its memory until the client reads from `connection`. */
+  awaitsClient(client: string, holder: object, connection: FetchConnection, nowMs: number): void {
+    if (client !== FOLLOWERS) this.#unsent.set(holder, { client, connection, sinceMs: nowMs });
+  }
+
+  /** Notes that a fetch of `client` waits for room, and closes the connections whose overdue responses cause waits. */
+  waitsForRoom(client: string, nowMs: number): void {
+    this.#waiting.add(client);
+    if (nowMs < this.#checkedMs + CHECK_MS) return;
+    this.#checkedMs = nowMs;
+    for (const [holder, unsent] of this.#unsent) {
+      if (nowMs - unsent.sinceMs < OVERDUE_MS) break;
+      if (this.#waiting.has(unsent.client) || (this.#isOverdrawn && this.#overdrafts.has(holder)))
+        unsent.connection.close(`fetched records are unread after ${OVERDUE_MS} ms, while other fetches wait`);
+    }
+    this.#waiting.clear();
+  }
+
+  /** Forgets `holder`, and ends its admission if it has one. */
+  dismiss(holder: object): void {
+    this.#unsent.delete(holder);
+    const overdraft = this.#overdrafts.get(holder);
+    if (overdraft === undefined) return;
+    this.#overdrafts.delete(holder);
+    this.#debtors.delete(overdraft.debtor);
+    this.#overdraftBytes -= overdraft.largeBytes;
   }
 
   take(client: string, bytes: number): void {

@@ -11,11 +11,11 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
-import type { FetchData, Isolation } from '../log/log.ts';
+import type { FetchData, Isolation, ReadLimits } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
-import { type FetchMemory, NoRoomForBatch } from './fetch-memory.ts';
+import { type FetchConnection, type FetchMemory, FOLLOWERS, NO_ROOM, SMALL_BATCH_BYTES } from './fetch-memory.ts';
 import { FetchWait, type Standing } from './fetch-wait.ts';
-import type { ParkedRequests } from './parked-requests.ts';
+import type { ParkedRequest, ParkedRequests } from './parked-requests.ts';
 import type { Partition } from './partition.ts';
 import { type FetchPartition, failedRead, NO_RECORDS, type PartitionRead, readOf } from './partition-read.ts';
 import type { ReplicationThrottle } from './replication-throttle.ts';
@@ -33,8 +33,6 @@ export interface FetchPorts {
 export interface FetchOptions {
   /** The client whose share of `FetchMemory` the fetched records count against. */
   readonly client: string;
-  /** See `RequestContext.isForwarded`. */
-  readonly isForwarded?: boolean | undefined;
   readonly maxWaitMs: number;
   /** How long to keep trying while the first batch has no room in memory. By default, the fetch tries twice. */
   readonly maxRoomWaitMs?: number;
@@ -53,14 +51,18 @@ export interface FetchOptions {
   readonly closestReplica: ((partition: Partition, fetchOffset: number) => number | undefined) | undefined;
   /** Whether records may be sent directly from their file, without being read into memory. */
   readonly mayStayInFile: boolean;
+  /** Whether a batch that has no room in memory may be sent from its file in small pieces. */
+  readonly mayStream?: boolean;
   /** Returns the partition, or throws if this reader may not read it. Called again after a wait. */
   readonly find: (wanted: FetchPartition) => Partition;
-  /** Spreads large fetches that continue after a wait over event loop turns. Omit it if the fetch never waits. */
-  readonly resumed?: TurnBudget;
+  /** Spreads fetches that continue after a wait over event loop turns, if they are large or have had no room. */
+  readonly resumed?: TurnBudget | undefined;
 }
 
 /** The response that will carry the records, usually the response to a client request. */
 export interface FetchOutcome {
+  /** Undefined for the broker's own reads. */
+  readonly connection?: FetchConnection | undefined;
   /**
    * Resolves with true when the fetch may read, or false if the client has disconnected. A connection buffers only one
    * large response at a time.
@@ -102,8 +104,13 @@ const MAX_READS_MS = 200;
 /** A fetch of up to this many partitions takes about as long as any small request. */
 const FEW_PARTITIONS = 100;
 
+/** Beyond its share, a client gets the records of files in pieces of this size. */
+const STREAMED_PIECE_BYTES = 64 * 1024;
+
 /** A fetch whose first batch has no room in memory reads again after this delay. */
 const WAIT_FOR_ROOM: PendingRead = { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: 100 };
+
+type Wait = Pick<ParkedRequest, 'keys' | 'timeoutMs' | 'isSatisfied'>;
 
 interface Progress {
   readonly reads: PartitionRead[];
@@ -120,16 +127,16 @@ export class Fetch extends SyncPromise<FetchReads> {
   #heldBytes = 0;
   /** The number of aborted transactions listed for those records. */
   #abortedCount = 0;
-  /**
-   * Whether some of the records are still in their files, from which they will be read in chunks as the response is
-   * sent.
-   */
-  #hasRegions = false;
+  /** The part of `#heldBytes` that is for records which are still in their files, and are read one piece at a time. */
+  #pieceBytes = 0;
   /** The pooled record buffers that this fetch is currently holding. */
   #held: Buffer[] = [];
   #hasWaited = false;
   #mayWait = true;
-  #roomWaitedMs = 0;
+  /** Whether the current attempt has found a batch that has no room in memory. It then reads no further partitions. */
+  #isRefused = false;
+  /** The monotonic time at which the fetch stops waiting for room. Set by its first such wait. */
+  #roomDeadlineMs: number | undefined;
   #endWait: (() => void) | undefined;
 
   constructor(partitions: readonly FetchPartition[], options: FetchOptions, response: FetchOutcome, ports: FetchPorts) {
@@ -226,10 +233,7 @@ export class Fetch extends SyncPromise<FetchReads> {
    * updated.
    */
   #park(reads: readonly PartitionRead[]): void {
-    const pending = reads.find((read) => read.pending !== undefined)?.pending;
-    const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
-    const minBytes = pending === undefined ? this.#minBytes : enough;
-    const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
+    const wait = this.#isRefused ? this.#waitForRoom(reads) : this.#waitForRecords(reads);
     // Release the records while the fetch is waiting. Only their sizes are needed until the next read.
     this.#release();
     const { keys } = wait;
@@ -254,14 +258,33 @@ export class Fetch extends SyncPromise<FetchReads> {
     const unpark: (() => void) | undefined = this.#ports.parked.park({
       operation: 'Fetch',
       keys,
-      timeoutMs: pending?.maxWaitMs ?? this.#options.maxWaitMs,
-      isSatisfied: (key) => wait.isOver(key),
-      complete: () => {
+      timeoutMs: wait.timeoutMs,
+      isSatisfied: wait.isSatisfied,
+      complete: (isStopping) => {
+        if (isStopping) this.#roomDeadlineMs = Number.NEGATIVE_INFINITY;
         if (keys.length > 1) queueMicrotask(end);
         else end();
         forget();
       },
     });
+  }
+
+  #waitForRecords(reads: readonly PartitionRead[]): Wait {
+    const pending = reads.find((read) => read.pending !== undefined)?.pending;
+    const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
+    const minBytes = pending === undefined ? this.#minBytes : enough;
+    const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
+    const timeoutMs = pending?.maxWaitMs ?? this.#options.maxWaitMs;
+    return { keys: wait.keys, timeoutMs, isSatisfied: (key) => wait.isOver(key) };
+  }
+
+  /** Only the timer ends this wait. Appends make no room, and one Produce request can bring thousands of them. */
+  #waitForRoom(reads: readonly PartitionRead[]): Wait {
+    const { client, maxRoomWaitMs = 0 } = this.#options;
+    const nowMs = this.#ports.clock.monotonic();
+    this.#roomDeadlineMs ??= nowMs + maxRoomWaitMs;
+    this.#ports.fetchMemory.waitsForRoom(client, nowMs);
+    return { keys: [reads[0]!.partition!.name], timeoutMs: WAIT_FOR_ROOM.maxWaitMs, isSatisfied: () => false };
   }
 
   /** Stops waiting for records and responds with what is available. */
@@ -272,6 +295,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   #readAgain(): void {
     this.#hasWaited = true;
+    this.#isRefused = false;
     this.#response.fullAtMs = undefined;
     this.#response.waitEnded();
     try {
@@ -283,44 +307,72 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   #finishOrWaitForRoom(reads: FetchReads): void {
     const { maxWaitMs, maxRoomWaitMs } = this.#options;
-    if (maxRoomWaitMs === undefined || !reads?.some(hasNoRoom) || !this.#mustWait(reads)) {
-      this.#finish(reads);
-      return;
-    }
-    this.#roomWaitedMs += WAIT_FOR_ROOM.maxWaitMs;
-    if (this.#roomWaitedMs < maxRoomWaitMs) this.#park(reads);
-    else this.#finish(maxWaitMs > 0 ? reads : reads.map(failedIfNoRoom));
+    if (maxRoomWaitMs === undefined || !this.#isRefused || !this.#mustWait(reads)) this.#finish(reads);
+    else if (this.#ports.clock.monotonic() < (this.#roomDeadlineMs ?? Number.POSITIVE_INFINITY)) this.#park(reads!);
+    else this.#finish(maxWaitMs > 0 ? reads : failedIfNoRoom(reads!));
   }
 
   // Memory accounting
 
   /** Releases the memory once the response is sent or discarded. Must not be called while a read is running. */
   #releaseWhenSent(): void {
-    if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) this.#release();
-    else this.#response.onResponseSent(() => this.#release());
+    if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) {
+      this.#release();
+      return;
+    }
+    const { fetchMemory, clock } = this.#ports;
+    const { connection } = this.#response;
+    const isLarge = this.#heldBytes - this.#pieceBytes > SMALL_BATCH_BYTES || this.#pieceBytes > STREAMED_PIECE_BYTES;
+    if (isLarge && connection !== undefined)
+      fetchMemory.awaitsClient(this.#options.client, this, connection, clock.monotonic());
+    this.#response.onResponseSent(() => this.#release());
   }
 
   #release(): void {
     const { fetchMemory, buffers } = this.#ports;
     fetchMemory.release(this.#options.client, this.#heldBytes);
-    fetchMemory.dismiss(this.#options.client, this);
+    fetchMemory.dismiss(this);
     this.#heldBytes = 0;
     this.#abortedCount = 0;
-    this.#hasRegions = false;
+    this.#pieceBytes = 0;
     for (const records of this.#held) buffers.release(records);
     this.#held = [];
   }
 
-  #hold(data: FetchData): void {
+  /**
+   * Charges the result of a read, and returns what to send. Whatever the source of the records, those that exceed
+   * `grantedBytes` must be admitted. Returns undefined if they are not.
+   */
+  #hold(data: FetchData, grantedBytes: number, canStream: boolean): FetchData | undefined {
     const { region, sizeInBytes, records } = data;
     const { fetchMemory, buffers } = this.#ports;
-    const recordsBytes = region === undefined ? sizeInBytes : this.#hasRegions ? 0 : PIECE_BYTES;
-    const bytes = recordsBytes + abortedCount(data) * ABORTED_HEAP_BYTES;
+    const { client } = this.#options;
+    let bytes = sizeInBytes;
+    if (region !== undefined) {
+      const hasRoom = client === FOLLOWERS || this.#pieceBytes + fetchMemory.available(client) >= PIECE_BYTES;
+      const pieceBytes = hasRoom ? PIECE_BYTES : STREAMED_PIECE_BYTES;
+      if (!hasRoom) data = { ...data, region: { ...region, pieceBytes } };
+      bytes = Math.max(0, pieceBytes - this.#pieceBytes);
+      this.#pieceBytes += bytes;
+    } else if (sizeInBytes > grantedBytes && !this.#admit(sizeInBytes, canStream)) {
+      for (const each of records) if (buffers.owns(each)) buffers.release(each);
+      return undefined;
+    }
+    bytes += abortedCount(data) * ABORTED_HEAP_BYTES;
     this.#abortedCount += abortedCount(data);
-    this.#hasRegions ||= region !== undefined;
-    fetchMemory.take(this.#options.client, bytes);
+    fetchMemory.take(client, bytes);
     this.#heldBytes += bytes;
     for (const each of records) if (buffers.owns(each)) this.#held.push(each);
+    return data;
+  }
+
+  /** A fetch that can stream leaves its client's one large batch to those that cannot. */
+  #admit(bytes: number, canStream: boolean): boolean {
+    const { fetchMemory } = this.#ports;
+    const { client } = this.#options;
+    if (canStream && client !== FOLLOWERS && bytes > Math.max(SMALL_BATCH_BYTES, fetchMemory.available(client)))
+      return false;
+    return fetchMemory.admitBatch(client, this, bytes, this.#response.connection);
   }
 
   // Reading partitions
@@ -336,7 +388,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Reads after a wait or a file read. Any number of those can end at once, for example with one append. */
   #resume(progress: Progress): FetchReads | Promise<FetchReads> {
     const { client, resumed } = this.#options;
-    if (resumed === undefined || this.#partitions.length <= FEW_PARTITIONS) return this.#readOn(progress);
+    const isCheap = this.#partitions.length <= FEW_PARTITIONS && this.#roomDeadlineMs === undefined;
+    if (resumed === undefined || isCheap) return this.#readOn(progress);
     return resumed.call(client, () => (this.#isAbandoned() ? null : this.#readOn(progress)));
   }
 
@@ -484,7 +537,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     bytesLeft: number,
     minOneMessage: boolean,
   ): PartitionRead | Promise<PartitionRead> {
-    const { client, isolation, mayStayInFile } = this.#options;
+    const { isolation } = this.#options;
     const standing = this.#standingOf(partition);
     // While the partition is being restored from a backup, return no records rather than OFFSET_OUT_OF_RANGE, so that
     // consumers keep their positions.
@@ -495,17 +548,42 @@ export class Fetch extends SyncPromise<FetchReads> {
     if (divergingEpoch !== undefined || isAtEnd || this.#isHeldBack(partition)) {
       return readOf(standing, NO_RECORDS, 0, 0, divergingEpoch);
     }
+    if (this.#isRefused) return this.#refuse(standing);
     const { logStartOffset, localStartOffset } = partition.log;
     if (wanted.fetchOffset < localStartOffset && wanted.fetchOffset >= logStartOffset) {
       try {
         return this.#readRemote(standing, wanted, bytesLeft, minOneMessage);
       } catch (error) {
-        return waitForRoom(standing, error);
+        if (error !== NO_ROOM) throw error;
+        return this.#refuse(standing);
       }
     }
-    const { fetchMemory } = this.#ports;
+    const { client } = this.#options;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
-    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
+    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, this.#ports.fetchMemory.available(client)), 0);
+    return this.#readLocal(standing, wanted, maxBytes, minOneMessage, false);
+  }
+
+  #refuse(standing: Standing): PartitionRead {
+    this.#isRefused = true;
+    return { ...readOf(standing, NO_RECORDS, 0, 0), pending: WAIT_FOR_ROOM };
+  }
+
+  /** Streams a first batch that has no room in memory from its file, if the response allows that. */
+  #withoutRoom(standing: Standing, wanted: FetchPartition, canStream: boolean): PartitionRead | Promise<PartitionRead> {
+    return canStream ? this.#readLocal(standing, wanted, 0, true, true) : this.#refuse(standing);
+  }
+
+  #readLocal(
+    standing: Standing,
+    wanted: FetchPartition,
+    maxBytes: number,
+    minOneMessage: boolean,
+    isStreamed: boolean,
+  ): PartitionRead | Promise<PartitionRead> {
+    const { client, isolation, mayStayInFile } = this.#options;
+    const { fetchMemory } = this.#ports;
+    const canStream = this.#options.mayStream === true && !isStreamed;
     const isAbandoned = () => this.#isAbandoned();
     let reservedBytes = 0;
     const reserve = (bytes: number): void => {
@@ -515,31 +593,39 @@ export class Fetch extends SyncPromise<FetchReads> {
     };
     const reserveBatch = (bytes: number): void => {
       reserve(0);
-      fetchMemory.admitBatch(client, this, bytes, this.#options.isForwarded);
+      fetchMemory.dismiss(this);
+      if (!this.#admit(bytes, canStream)) throw NO_ROOM;
       reserve(bytes);
     };
-    const limits = {
+    const limits: ReadLimits = {
       maxBytes,
       minOneMessage,
       isolation,
       mayStayInFile,
+      isStreamed,
       stopsAtHoles: true,
       client,
       isAbandoned,
       reserveBatch,
     };
-    const data = partition.read(wanted.fetchOffset, limits);
-    if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
+    const data = standing.partition.read(wanted.fetchOffset, limits);
+    if (!(data instanceof Promise)) {
+      const held = this.#hold(data, maxBytes, canStream);
+      return held ? resultOf(standing, wanted, held, minOneMessage) : this.#withoutRoom(standing, wanted, canStream);
+    }
     // Reserve the memory, so that other fetches cannot use it while this read runs.
     reserve(maxBytes);
     return data.then(
       (late) => {
+        const grantedBytes = reservedBytes;
         reserve(0);
-        return this.#took(standing, wanted, late, minOneMessage);
+        const held = this.#hold(late, grantedBytes, canStream);
+        return held ? resultOf(standing, wanted, held, minOneMessage) : this.#withoutRoom(standing, wanted, canStream);
       },
       (error) => {
         reserve(0);
-        return waitForRoom(standing, error);
+        if (error !== NO_ROOM) throw error;
+        return this.#withoutRoom(standing, wanted, canStream);
       },
     );
   }
@@ -560,41 +646,27 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    if (found.sizeInBytes > maxBytes)
-      this.#ports.fetchMemory.admitBatch(client, this, found.sizeInBytes, this.#options.isForwarded);
+    if (this.#hold(found, 0, false) === undefined) return this.#refuse(standing);
     // Respond without waiting for more records. Waiting would release these records, and they would have to be read
     // from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
-    return this.#took(standing, wanted, found, minOneMessage);
-  }
-
-  /** Retains the records until the response is sent. */
-  #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
-    this.#hold(data);
-    const { sizeInBytes, nextOffset } = data;
-    // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more
-    // records is pointless. A read that is empty even though `minOneMessage` is set was not cut short: there is no
-    // batch to return.
-    const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
-    return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
+    return resultOf(standing, wanted, found, minOneMessage);
   }
 }
 
-/** Returns the result of a read whose batch had no room in memory. Rethrows any other error. */
-function waitForRoom(standing: Standing, error: unknown): PartitionRead {
-  if (!(error instanceof NoRoomForBatch)) throw error;
-  return { ...readOf(standing, NO_RECORDS, 0, 0), pending: WAIT_FOR_ROOM };
-}
-
-function hasNoRoom({ pending }: PartitionRead): boolean {
-  return pending === WAIT_FOR_ROOM;
+function resultOf(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
+  const { sizeInBytes, nextOffset } = data;
+  // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more
+  // records is pointless. A read that is empty even though `minOneMessage` is set was not cut short: there is no
+  // batch to return.
+  const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
+  return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
 }
 
 /** A client that does not long-poll would take an empty result for the end of the log, so it gets a retriable error. */
-function failedIfNoRoom(read: PartitionRead): PartitionRead {
-  if (!hasNoRoom(read)) return read;
-  const message = "the next batch does not fit in the client's share of fetch memory";
-  return failedRead(new KafkaError('REPLICA_NOT_AVAILABLE', message), read.partition);
+function failedIfNoRoom(reads: readonly PartitionRead[]): PartitionRead[] {
+  const error = new KafkaError('REPLICA_NOT_AVAILABLE', NO_ROOM.message);
+  return reads.map((read) => (read.pending === WAIT_FOR_ROOM ? failedRead(error, read.partition) : read));
 }
 
 function isRepeated({ pending }: PartitionRead): boolean {

@@ -30,7 +30,6 @@ const MAX_WORK = 20_000;
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
   readonly client: string;
-  readonly isForwarded?: boolean;
   /** The fetch deadline, in monotonic time. */
   readonly deadlineMs: number;
   readonly minBytes: number;
@@ -136,7 +135,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   }
 
   #read(): void {
-    const { client, isForwarded, maxRecords, minBytes, maxBytes } = this.#options;
+    const { client, maxRecords, minBytes, maxBytes } = this.#options;
     const plan: Planned[] = [];
     let left = maxRecords;
     let work = 0;
@@ -159,8 +158,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
+    const { connection } = this.#response;
     const isConnected = () => this.#response.responseTurn() !== false;
-    const readPlan = () => readLogs(wanted, { client, isForwarded, maxBytes, isolation }, this.#ports, isConnected);
+    const limits = { client, connection, maxBytes, isolation, resumed: this.#ports.turns };
+    const readPlan = () => readLogs(wanted, limits, this.#ports, isConnected);
     const locate = (found: LogRead) => this.#locate(plan, found, readPlan);
     const raw = readPlan();
     const read = isPromise(raw) ? raw.then(locate) : locate(raw);

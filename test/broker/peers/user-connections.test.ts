@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { UserConnections, type UserConnectionsOptions } from '../../../src/broker/peers/user-connections.ts';
-import { FetchMemory, NoRoomForBatch } from '../../../src/broker/replication/fetch-memory.ts';
+import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import type { ReceivingPorts } from '../../../src/client/broker-connection.ts';
 import type { BrokerLink } from '../../../src/client/connection-pool.ts';
 import { ClientSocket } from '../../../src/common/net/client-socket.ts';
@@ -123,7 +123,7 @@ it("a user's large responses are received a few at a time, and do not hold up an
 it("forwarded fetches get one batch in all beyond their user's share of fetch memory", () => {
   const memory = new FetchMemory(MIB);
   memory.take('mallory', MIB);
-  memory.admitBatch('mallory', {}, MIB, true);
-  expect(() => memory.admitBatch('mallory', {}, MIB, true)).toThrow(NoRoomForBatch);
-  memory.admitBatch('alice', {}, MIB, true);
+  expect(memory.admitBatch('mallory', {}, MIB)).toBe(true);
+  expect(memory.admitBatch('mallory', {}, MIB)).toBe(false);
+  expect(memory.admitBatch('alice', {}, MIB)).toBe(true);
 });

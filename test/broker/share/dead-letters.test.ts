@@ -7,7 +7,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import * as groupConfig from '../../../src/broker/config/group-config.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
-import { NoRoomForBatch } from '../../../src/broker/replication/fetch-memory.ts';
+import { NO_ROOM } from '../../../src/broker/replication/fetch-memory.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { DeadLetterBudget } from '../../../src/broker/share/dead-letter-budget.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
@@ -383,7 +383,7 @@ it("originals are read in their user's share of fetch memory, and others get the
     const read = vi.spyOn(Partition.prototype, 'read').mockImplementation(function (this: Partition, from, limits) {
       if (this.topicPartition.topic !== 'jobs') return original.call(this, from, limits);
       readers.add(limits.client);
-      return Promise.reject(new NoRoomForBatch());
+      return Promise.reject(NO_ROOM);
     });
     const reserve = vi.spyOn(DeadLetterBudget.prototype, 'reserve');
     onTestFinished(() => void vi.restoreAllMocks());

@@ -7,7 +7,7 @@ import type { FetchData, ReadLimits } from '../../log/log.ts';
 import { lostIn } from '../../log/recovery/holes.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { collectAborted } from '../../log/segments/transaction-index.ts';
-import { NoRoomForBatch } from '../../replication/fetch-memory.ts';
+import { NO_ROOM } from '../../replication/fetch-memory.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
@@ -151,7 +151,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.#checkStored(from);
     this.counts.fetchRequests++;
     const data = await this.#noteFailure(this.#read(from, limits)).catch((err) => {
-      if (err instanceof NoRoomForBatch) throw err;
+      if (err === NO_ROOM) throw err;
       this.counts.fetchErrors++;
       this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
       throw err;
