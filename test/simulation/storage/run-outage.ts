@@ -115,6 +115,15 @@ class Outage extends BrokerCluster {
     await this.until('all brokers serve', () => this.allKnow(IDS), SOON_MS);
   }
 
+  /**
+   * Whether the last leader's log is missing while no other replica is eligible. That log may have the only copy of some
+   * records, so the partition stays offline until an operator restores it or forces an election (ADR 0089).
+   */
+  awaitsLogOf(id: number): boolean {
+    const { isr, elr, lastKnownElr } = this.registration;
+    return isr.length + elr.length === 0 && String(lastKnownElr) === String(id) && this.#pathsOn(id, /./).length === 0;
+  }
+
   /** Follows the advice that a broker logs if it was the last in-sync replica and has lost its log. */
   async electWithout(id: number): Promise<void> {
     await this.stop(id, 'shutdown');
@@ -209,6 +218,8 @@ async function damageOne(world: Outage, isDurable: boolean, hasElr: boolean): Pr
     await world.run(1000);
     if (String(world.registration.isr) === String(victim)) await world.electWithout(victim);
   }
+  // The other eligible replica loses its eligibility only in a power cut.
+  if (isDurable && world.awaitsLogOf(victim)) await world.electWithout(victim);
   await world.checkLeader();
   if (isDurable && victimStop === 'power cut' && world.isBlockedByCorruptEpoch) return;
   await world.untilInSync();

@@ -51,6 +51,11 @@ it.each([2, 3])('an outage destroys no record that a disk still has (seed %i)', 
   await runOutage(seed);
 });
 
+it('a forced election loses nothing after the last eligible replica has lost its log', { tags: 'long' }, async () => {
+  await runOutage(613439184);
+  await runOutage(613439478);
+});
+
 describe('a broker that crashes', () => {
   async function withRecords(): Promise<OneBroker> {
     const world = new OneBroker(1);
