@@ -22,7 +22,7 @@ import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { openAdminClient } from '../peers/admin-client.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { ClusterHistory } from './cluster-history.ts';
-import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
+import { type Batch, batchIn, removeBatch, removeLeftoverRates, storeBatch } from './stored-batch.ts';
 
 /**
  * The number of partitions that are reassigned concurrently. Repairs, which replace the replicas on a lost broker, use
@@ -124,6 +124,7 @@ export class AutoBalancer {
     if (cluster.isClosed) return;
     try {
       await this.#cancelStoredBatch(cluster);
+      await removeLeftoverRates(cluster, this.#metadata.image());
       this.#setStatus('is off');
     } catch (failure) {
       if (cluster.isClosed) return;
@@ -163,8 +164,7 @@ export class AutoBalancer {
     if (await this.#awaitsOthers(cluster, lost)) return false;
     // Remove any replication throttles left over from earlier batches. Otherwise later reassignments would assume that
     // an operator had set them, and would leave them in place.
-    for (const bytesPerSecond of this.#history.leftoverRates(image))
-      await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
+    await removeLeftoverRates(cluster, image);
     const missed = lost.filter((id) => hasReplicas(image, id));
     const stuck = missed.length > 0 ? await this.#replace(term, missed) : 0;
     if (stuck === null) return false;
@@ -267,7 +267,7 @@ export class AutoBalancer {
       // throttle, so without this the new replicas might never catch up.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
-      await storeBatch(term.cluster, batch);
+      await storeBatch(term.cluster, this.#metadata.image(), batch);
       await this.#executeReassignments(term, batch);
       at += next.length;
     }
@@ -283,7 +283,7 @@ export class AutoBalancer {
       await this.#cancelStoredBatch(cluster);
       throw failure;
     }
-    await storeBatch(cluster, null);
+    await removeBatch(cluster);
   }
 
   async #cancelStoredBatch(cluster: Cluster): Promise<void> {
@@ -291,7 +291,7 @@ export class AutoBalancer {
     if (batch === undefined) return;
     await cancelOwnReassignments(cluster, batch.moves);
     await cluster.retrying(() => removeReassignmentThrottles(cluster, batch));
-    await storeBatch(cluster, null);
+    await removeBatch(cluster);
   }
 
   #failed(failure: unknown): void {

@@ -2,9 +2,7 @@
  * Tracks when brokers and partitions last changed. Every broker keeps this history, so that any of them can take over
  * automatic balancing at any time.
  */
-import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { RATES } from '../../admin/reassignment-throttles.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { isReassigning } from '../metadata/control/reassignment.ts';
 import type { MetadataDelta, MetadataImage } from '../metadata/image/image.ts';
@@ -21,11 +19,6 @@ export class ClusterHistory {
   readonly #downSinceMs = new Map<number, number>();
   /** When each partition was last reassigned, keyed by `topic-partition`. */
   readonly #movedMs = new Map<string, number>();
-  /**
-   * The replication throttle rates, in bytes per second, that earlier batches of reassignments set and that are still
-   * in effect on some broker.
-   */
-  readonly #leftoverRates = new Set<number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -54,23 +47,12 @@ export class ClusterHistory {
     return new Set(this.#movedMs.keys());
   }
 
-  /**
-   * Returns the throttle rates that completed batches have left on a running broker. A throttle is left behind if the
-   * broker was down when the batch completed, or if other reassignments were in progress. Call this between batches.
-   */
-  leftoverRates(image: MetadataImage): number[] {
-    return [...this.#leftoverRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));
-  }
-
   disturb(): void {
     this.disturbances++;
     this.#disturbedMs = this.#clock.monotonic();
   }
 
   follow(image: MetadataImage, delta: MetadataDelta): void {
-    const batch = batchIn(delta.from);
-    if (batch !== undefined) this.#leftoverRates.add(batch.bytesPerSecond);
-    for (const rate of this.#leftoverRates) if (brokersWith(image, rate).length === 0) this.#leftoverRates.delete(rate);
     if (delta.brokers.size > 0) this.disturb();
     const hasUnregistered = [...this.#downSinceMs.keys()].some((id) => !image.brokers.has(id));
     if (delta.brokers.size > 0 || (hasUnregistered && delta.topics.size > 0)) this.#followBrokers(image);
@@ -102,10 +84,4 @@ export class ClusterHistory {
     for (const id of this.#downSinceMs.keys()) if (!down.includes(id)) this.#downSinceMs.delete(id);
     for (const id of down) if (!this.#downSinceMs.has(id)) this.#downSinceMs.set(id, this.#clock.monotonic());
   }
-}
-
-function brokersWith(image: MetadataImage, rate: number) {
-  return [...image.brokers.values()].filter(({ id }) =>
-    RATES.some((name) => image.configs(ConfigResourceType.BROKER, `${id}`).get(name) === `${rate}`),
-  );
 }

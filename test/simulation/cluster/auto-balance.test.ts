@@ -80,10 +80,10 @@ test('a new controller resumes the reassignments, and cancels them when balancin
   expect(world.leftovers).toEqual(['4:1 leader.replication.throttled.rate=2']);
 });
 
-test(
-  'a broker that was down when its reassignments completed has its throttle removed when it returns',
+test.for(['keep running', 'restart'])(
+  'a broker that was down when its reassignments completed has its throttle removed when it returns, if the others %s',
   long,
-  async () => {
+  async (others) => {
     const world = await threeNodes(1, 4, { ...SLOW, 'samsa.auto.balance.lost.broker.ms': '-1' });
     world.join(4);
     await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
@@ -91,7 +91,14 @@ test(
     await world.until('the moves are given up', () => !world.isMoving, TIMEOUT_MS);
     await world.configure('samsa.balance.excluded.brokers', '4');
     await world.run(2 * INTERVAL_MS);
-    expect(world.leftovers.map((each) => each.slice(0, 3))).toEqual(['4:4', '4:4']);
+    expect(world.leftovers.map((each) => each.slice(0, 3)).sort()).toEqual(['4: ', '4:4', '4:4']);
+    // A later batch with the same rate would remove the throttle as its own.
+    await world.configure('samsa.auto.balance.bytes.per.second', '20000');
+    for (const id of others === 'restart' ? [1, 2, 3] : []) {
+      await world.stop(id);
+      world.start(world.machine(id));
+      await world.serves(id);
+    }
     world.start(world.machine(4));
     await world.until('the rate is removed', () => world.leftovers.length === 0, 10 * INTERVAL_MS);
   },

@@ -151,7 +151,7 @@ export class GrowingCluster extends World {
   get leftovers(): string[] {
     return [...this.image!.configsByResource].flatMap(([resource, configs]) =>
       [...configs].flatMap(([key, value]) =>
-        /throttled|balance\.moves/.test(key) ? [`${resource} ${key}=${value}`] : [],
+        /throttled|balance\.(moves|rates)/.test(key) ? [`${resource} ${key}=${value}`] : [],
       ),
     );
   }

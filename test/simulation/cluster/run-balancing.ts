@@ -63,7 +63,10 @@ export async function runBalancing(seed: number): Promise<void> {
     });
   await world.evenOn(...ids.filter((id) => id !== lost));
   // Ignore the permanently failed broker, because a broker's configs can be changed only while it is running.
-  const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));
+  // The balancer must remember its rate for as long as it has one.
+  const isOnLost = (each: string): boolean => each.startsWith(`4:${lost} `);
+  const isRemembered = (each: string): boolean => each.includes('balance.rates') && world.leftovers.some(isOnLost);
+  const leftovers = (): string[] => world.leftovers.filter((each) => !isOnLost(each) && !isRemembered(each));
   await world
     .until('the throttles are removed', () => leftovers().length === 0, TIMEOUT_MS)
     .catch(() => {

@@ -172,6 +172,14 @@ export const samsaKeys = {
     description:
       'The list of reassignments that automatic balancing has started. The brokers update this value themselves.',
   },
+  'samsa.auto.balance.rates': {
+    type: 'STRING',
+    default: null,
+    importance: 'LOW',
+    update: 'cluster-wide',
+    description:
+      'The throttle rates that automatic balancing has set and must still remove. The brokers update this value themselves.',
+  },
   'samsa.auto.balance.rest.ms': {
     type: 'LONG',
     default: '3600000',
