@@ -49,12 +49,19 @@ export class IdempotentProducer {
     });
   }
 
-  /** Creates the producer for a transactional ID. Fences any previous producer and aborts its open transaction. */
-  static async initTransactional(cluster: Cluster, transactionalId: string): Promise<IdempotentProducer> {
+  /**
+   * Creates the producer for a transactional ID. Fences any previous producer and aborts its open transaction.
+   * @param current the identity to renew (KIP-360). The call rejects if it has been fenced, but not if it has expired.
+   */
+  static async initTransactional(
+    cluster: Cluster,
+    transactionalId: string,
+    current?: ProducerIdentity,
+  ): Promise<IdempotentProducer> {
     const response = await cluster.toCoordinator(
       transactionalId,
       INIT_PRODUCER_ID,
-      { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
+      { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS, ...current },
       (got) => throwIfFailed(got, `InitProducerId for ${transactionalId}`),
       { kind: 'transaction', maxVersion: INIT_PRODUCER_ID_VERSION },
     );

@@ -133,6 +133,25 @@ describe('the broker clock', () => {
     expect(warnings).toEqual([['aborted timed-out transactions', expect.anything()]]);
   });
 
+  test('a transaction succeeds after its transactional ID has expired, but not after it was fenced', async () => {
+    const configs = {
+      'node.id': 1,
+      'transactional.id.expiration.ms': 60_000,
+      'transaction.remove.expired.transaction.cleanup.interval.ms': 10_000,
+    };
+    const broker = await startBroker({ topics: { t: 1 }, configs });
+    onTestFinished(() => broker.close());
+    const send = (value: string) => broker.transaction((open) => open.send('t', { value }));
+    await send('a');
+    await broker.clock.advance(120_000);
+    await send('b');
+    await broker.fenceProducer('samsa-embedded-1-0');
+    await broker.clock.advance(5000);
+    await expect(send('fenced')).rejects.toMatchObject({ error: 'PRODUCER_FENCED' });
+    await send('c');
+    expect((await broker.records('t')).map(({ value }) => String(value))).toEqual(['a', 'b', 'c']);
+  });
+
   test('advance accepts only a finite, non-negative number', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     for (const ms of ['5', Number.NaN, Number.POSITIVE_INFINITY, -1, undefined]) {

@@ -6,10 +6,10 @@ import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-produc
 import { Transaction } from './transaction.ts';
 
 /**
- * A producer is replaced after being idle this long, well before brokers expire it (`transactional.id.expiration.ms`,
- * `producer.id.expiration.ms`).
+ * A producer that has been idle this long is initialized again before its next transaction, because the coordinator may
+ * have expired it. Clients do not know `transactional.id.expiration.ms`, which may be far below its default.
  */
-const MAX_IDLE_MS = 3_600_000;
+const MAX_IDLE_MS = 1000;
 
 /** Runs transactions sequentially under one transactional ID. */
 export class TransactionalProducer {
@@ -53,9 +53,10 @@ export class TransactionalProducer {
 
   async #identify(cluster: Cluster): Promise<IdempotentProducer> {
     const nowMs = cluster.ports.clock.monotonic();
+    const current = this.#identity?.identity;
     if (nowMs - this.#usedMs > MAX_IDLE_MS) this.#identity = undefined;
     this.#usedMs = nowMs;
-    this.#identity ??= await IdempotentProducer.initTransactional(cluster, this.#transactionalId);
+    this.#identity ??= await IdempotentProducer.initTransactional(cluster, this.#transactionalId, current);
     return this.#identity;
   }
 
