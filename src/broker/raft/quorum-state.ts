@@ -59,15 +59,15 @@ export function quorumStateFile(fs: FileSystem, directory: string): QuorumStateS
 /** Parses the contents of a `quorum-state` file. Exported for tests. */
 export function parseQuorumState(text: string): QuorumState {
   const json: unknown = JSON.parse(text);
-  if (typeof json !== 'object' || json === null) throw new TypeError('not a JSON object');
+  if (typeof json !== 'object' || json === null) throw new Error('not a JSON object');
   const members = new Map<string, unknown>(Object.entries(json));
   const number = (name: string): number => {
     const member = members.get(name);
-    if (!Number.isInteger(member)) throw new TypeError(`${name} is not a whole number`);
-    return Number(member);
+    if (typeof member !== 'number' || member !== (member | 0)) throw new Error(`${name} is not a 32-bit integer`);
+    return member;
   };
   const version = number('data_version');
-  if (version !== 0 && version !== 1) throw new TypeError(`data_version is ${version}; it must be 0 or 1`);
+  if (version !== 0 && version !== 1) throw new Error(`data_version is ${version}; it must be 0 or 1`);
   const votedDirectoryId = members.get('votedDirectoryId');
   return {
     leaderEpoch: number('leaderEpoch'),

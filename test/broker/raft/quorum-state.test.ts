@@ -32,4 +32,13 @@ describe('the quorum-state file', () => {
       expect(() => parseQuorumState(text)).toThrow();
     },
   );
+
+  it.each([
+    ['null', 'not a JSON object'],
+    ['{"data_version":2}', 'data_version is 2; it must be 0 or 1'],
+    [kafkas.replace('leaderEpoch', 'leader.och'), 'leaderEpoch is not a 32-bit integer'],
+    [kafkas.replace('"leaderEpoch":1', '"leaderEpoch":2147483648'), 'leaderEpoch is not a 32-bit integer'],
+  ])('is reported as corrupt, not as a programming error, if it contains %s', (text, message) => {
+    expect(() => parseQuorumState(text)).toThrow(expect.objectContaining({ name: 'Error', message }));
+  });
 });
