@@ -2,11 +2,14 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { BatchView } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Log, type LogOptions } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import { IndexCache } from '../../../src/broker/log/segments/index-cache.ts';
 import { OffsetIndex } from '../../../src/broker/log/segments/offset-index.ts';
 import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
+import { rebuildIndexes } from '../../../src/broker/log/segments/segment-index.ts';
 import { TimeIndex } from '../../../src/broker/log/segments/time-index.ts';
 import { TailBudget } from '../../../src/broker/log/tail-cache.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
@@ -160,3 +163,15 @@ it('the index cache evicts the least recently used indexes when it exceeds its h
 function noTail(): NonNullable<LogOptions['tailBudget']> {
   return new TailBudget(0, 0);
 }
+
+it.each([0, 101, 2 ** 40])('rebuilt indexes omit a batch whose base offset was corrupted to %i', async (corrupt) => {
+  async function* scan() {
+    yield [100, 101, corrupt, 103].map((baseOffset, at) => ({
+      batch: new BatchView(buildBatch([{ timestamp: NOW + at, key: null, value: null }], { baseOffset })),
+      position: 5000 * at,
+    }));
+  }
+  const { offsets, times } = await rebuildIndexes(100, scan());
+  expect(Array.from({ length: offsets.count }, (_, at) => offsets.at(at).offset)).toEqual([101, 103]);
+  expect(times.last()).toEqual({ timestamp: NOW + 3, offset: 103 });
+});

@@ -279,14 +279,18 @@ export async function rebuildIndexes(
   const times = new TimeIndex(baseOffset);
   let largest: TimestampOffset = { timestamp: -1, offset: baseOffset };
   let lastIndexed = 0;
+  let minOffset = baseOffset;
   for await (const located of scan) {
     for (const { batch, position } of located) {
       const { maxTimestamp, lastOffset } = batch;
+      // An index cannot hold such an offset. The batch is corrupt, which only matters to those who read it.
+      if (lastOffset < minOffset || lastOffset - baseOffset >= 2 ** 31) continue;
       if (maxTimestamp > largest.timestamp) largest = { timestamp: maxTimestamp, offset: lastOffset };
       if (position - lastIndexed <= REBUILD_INTERVAL_BYTES) continue;
       offsets.append(lastOffset, position);
       times.maybeAppend(largest.timestamp, largest.offset);
       lastIndexed = position;
+      minOffset = lastOffset + 1;
     }
   }
   times.maybeAppend(largest.timestamp, largest.offset);
