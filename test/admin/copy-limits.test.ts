@@ -105,7 +105,8 @@ test('verify does not need memory for each backup that shares a segment', { tags
     sha256: '',
   }));
   const partitions = [{ startOffset: 0, endOffset: 1000, segments }];
-  const backup = { topics: [{ name: 't', topicId: 'A'.repeat(22), role: 'data', partitions }] } as unknown as Backup;
+  const topics = [{ name: 't', topicId: 'A'.repeat(22), role: 'data', configs: {}, partitions }];
+  const backup = { topics, acls: [], quotas: [], offsets: [], groupConfigs: [] } as unknown as Backup;
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Archive.prototype, 'contents').mockResolvedValue({ ids, clusterId: 'c', damagedIndex: undefined });
   vi.spyOn(Archive.prototype, 'readBackup').mockResolvedValue(backup);

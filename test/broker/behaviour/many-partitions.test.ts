@@ -8,6 +8,8 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const PARTITIONS = 300;
 const MOST_OPEN = 16;
+/** A fetch of more partitions has a time limit, so on a slow machine it may return no records for the last ones. */
+const PER_FETCH = 100;
 
 /** Counts the `.log` files under a directory that this process has open, if the OS exposes them. */
 function openLogs(directory: string): number {
@@ -44,8 +46,12 @@ async function produceToAll(client: RawClient, round: number): Promise<void> {
 }
 
 async function fetchAll(client: RawClient, rounds: number): Promise<void> {
-  const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({
-    partition,
+  for (let first = 0; first < PARTITIONS; first += PER_FETCH) await fetchFrom(client, first, rounds);
+}
+
+async function fetchFrom(client: RawClient, first: number, rounds: number): Promise<void> {
+  const partitions = Array.from({ length: PER_FETCH }, (_, index) => ({
+    partition: first + index,
     fetchOffset: 0,
     partitionMaxBytes: 100_000,
   }));
