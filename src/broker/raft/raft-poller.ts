@@ -327,6 +327,19 @@ export class RaftPoller {
     }
   }
 
+  /**
+   * See `RaftRequests.namesSecondLeader`. Throws if this replica and the peer each report themselves as the leader,
+   * because then both have won the same election and their logs may diverge unnoticed.
+   */
+  #namesSecondLeader(peer: Peer, response: LeaderView): boolean {
+    if (!this.#requests.namesSecondLeader(response)) return false;
+    const { leaderId, local, epoch } = this.#core;
+    if (response.leaderId === peer.id && leaderId === local.id) {
+      throw new Error(`nodes ${peer.id} and ${local.id} both claim to be the leader of epoch ${epoch}`);
+    }
+    return true;
+  }
+
   /** Logs an unexpected error response. Rate-limited, because the error recurs with every request. */
   #warnOf({ id, endpoints }: Peer, error: ErrorName): void {
     if (EXPECTED.includes(error)) return;
@@ -388,11 +401,12 @@ export class RaftPoller {
           this.#enqueue(() => {
             this.#down.delete(peer.id);
             if ('leaderEpoch' in response) this.#warnOf(peer, response.error);
+            const isDiscarded = 'leaderEpoch' in response && this.#namesSecondLeader(peer, response);
             const isExpected =
-              response.error === 'NONE'
+              response.error === 'NONE' && !isDiscarded
                 ? this.#peers.responded(peer.id, token)
                 : this.#peers.refused(peer.id, token, api);
-            return isExpected ? onResponse(response) : undefined;
+            return isExpected && !isDiscarded ? onResponse(response) : undefined;
           }),
         (failure) =>
           this.#enqueue(() => {

@@ -7,7 +7,7 @@ import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { isUpToDate } from './catch-up.ts';
-import { grantsVote } from './epoch-state.ts';
+import { type EpochState, grantsVote } from './epoch-state.ts';
 import type {
   BeginQuorumEpochRequest,
   ClusterRequest,
@@ -93,6 +93,7 @@ export class RaftRequests {
     this.#checkCluster(request);
     const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
     if (error !== undefined) return core.view(error);
+    if (this.namesSecondLeader(request)) return core.view('INVALID_REQUEST');
     this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
     if (!this.#isMeantForThis(request.voter)) return core.view('INVALID_VOTER_KEY');
     return core.view();
@@ -103,6 +104,7 @@ export class RaftRequests {
     this.#checkCluster(request);
     const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
     if (error !== undefined) return core.view(error);
+    if (this.namesSecondLeader(request)) return core.view('INVALID_REQUEST');
     this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
     const { state } = core;
     if (state.name === 'follower' && state.leader.id === request.leaderId) {
@@ -222,6 +224,24 @@ export class RaftRequests {
   }
 
   /**
+   * Whether a message names another leader for the current epoch than the one that this replica knows. If so, logs a
+   * warning, and the caller must discard the message. This replica keeps running, because the sender may only be
+   * repeating what a faulty node told it. Whichever replica is wrong times out and looks for the leader again.
+   */
+  namesSecondLeader({ leaderId, leaderEpoch }: Pick<LeaderView, 'leaderId' | 'leaderEpoch'>): boolean {
+    const { state, epoch, leaderId: knownId, options } = this.#core;
+    if (leaderEpoch !== epoch || leaderId < 0 || leaderId === knownId || !hasLeader(state)) return false;
+    this.#warnings.warn('second leader', (leftOut) =>
+      options.logger.warn(
+        { leaderId, epoch, leftOut },
+        `ignoring a message that names node ${leaderId} as the leader of epoch ${epoch}, whose leader is node ` +
+          `${knownId}. Check for duplicate node IDs, and for controllers that have lost their data`,
+      ),
+    );
+    return true;
+  }
+
+  /**
    * Records a leader that another replica has reported, either for a newer epoch or for the current epoch if its leader
    * was not known yet.
    */
@@ -243,15 +263,7 @@ export class RaftRequests {
     }
     const known = endpoints.length > 0 ? endpoints : core.endpointsOf(leaderId);
     const leader: Peer = { id: leaderId, endpoints: known };
-    if (!isNew && (state.name === 'leader' || state.name === 'resigned')) {
-      throw new Error(`nodes ${leaderId} and ${core.local.id} both claim to be the leader of epoch ${epoch}`);
-    }
-    if (!isNew && state.name === 'follower') {
-      if (state.leader.id !== leaderId) {
-        throw new Error(`nodes ${leaderId} and ${state.leader.id} both claim to be the leader of epoch ${epoch}`);
-      }
-      return;
-    }
+    if (!isNew && hasLeader(state)) return;
     if (known.length > 0) core.member.becomeFollower(epoch, leader);
     else if (isNew) core.member.becomeUnattached(epoch, leaderId);
   }
@@ -355,4 +367,8 @@ export class RaftRequests {
     const base = electionBackoffMaxMs >> (preferred.length - 1);
     return Math.min(electionBackoffMaxMs, base << (position - 1));
   }
+}
+
+function hasLeader({ name }: EpochState): boolean {
+  return name === 'leader' || name === 'resigned' || name === 'follower';
 }

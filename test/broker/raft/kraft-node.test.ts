@@ -3,6 +3,7 @@
  * tests. The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
  */
 import { describe, expect, it, vi } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
 import { checkpoint, endpoints, voter } from './simulation/world.ts';
 
@@ -228,5 +229,46 @@ describe('a leader', () => {
     };
     expect(await node.responseTo(add(5))).toEqual(busy);
     expect(await node.responseTo(node.raft.removeVoter({ clusterId: null, voter: keyOf(3) }))).toEqual(busy);
+  });
+});
+
+describe('a second leader in the current epoch', () => {
+  const WARNING = expect.stringContaining('as the leader of epoch');
+
+  it('does not stop a follower, which ignores the response that names it', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.follow(2, 2);
+    const record = { timestamp: 0, key: null, value: Buffer.from('record') };
+    const records = [buildBatch([record], { baseOffset: 5, partitionLeaderEpoch: 2 })];
+    await node.respond('fetch', emptyFetch(view(3, 2), { records }));
+    expect([node.raft.state, node.raft.leaderId, node.raft.nextOffset]).toEqual(['follower', 2, 5]);
+    expect(node.lines).toContainEqual(WARNING);
+    await node.respond('fetch', emptyFetch(view(2, 2), { records }));
+    expect(node.raft.nextOffset).toBe(6);
+  });
+
+  it('does not stop the leader if a third node names it', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.lead();
+    await node.respond('beginQuorumEpoch', view(16, node.raft.epoch));
+    expect(node.raft.state).toBe('leader');
+    expect(node.lines).toContainEqual(WARNING);
+  });
+
+  it('stops the leader if the second leader itself responds', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.lead();
+    const { to } = await node.next('beginQuorumEpoch');
+    const response = view(to, node.raft.epoch, 'INVALID_REQUEST');
+    await expect(node.respond('beginQuorumEpoch', response)).rejects.toThrow('both claim to be the leader of epoch');
+  });
+
+  it('has its requests rejected', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.follow(2, 2);
+    const request = { ...view(3, 2), clusterId: null, voter: keyOf(1), preferredCandidates: [] };
+    const refusal = { error: 'INVALID_REQUEST', leaderId: 2 };
+    expect(await node.responseTo(node.raft.beginQuorumEpoch(request))).toMatchObject(refusal);
+    expect(await node.responseTo(node.raft.endQuorumEpoch(request))).toMatchObject(refusal);
   });
 });
