@@ -10,6 +10,9 @@ import { SCHEMA_TYPES } from '../../schema-registry/tasks.ts';
 import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
 import { prefixOf } from './subjects.ts';
 
+/** A list is serialized one item per step, and an item has all the aliases of its subject. */
+const MAX_ALIAS_CHARS = 4 * 1024 * 1024;
+
 export function schemaRoutes(routes: Routes): void {
   routes.add('GET /schemas', listSchemas);
   routes.add('GET /schemas/types', () => SCHEMA_TYPES);
@@ -44,6 +47,10 @@ async function listSchemas(call: Call) {
     for (const subject of yield* sorted(state.subjects())) {
       yield;
       const aliases = call.flag('aliases') ? yield* filtered(yield* sorted(state.aliasesOf(subject)), hasPrefix) : [];
+      if (aliases.reduce((sum, { length }) => sum + length, 0) > MAX_ALIAS_CHARS) {
+        const why = `The aliases of ${subject} exceed ${MAX_ALIAS_CHARS} characters; select fewer with subjectPrefix`;
+        throw new RegistryError('INVALID_REQUEST', why);
+      }
       if (!hasPrefix(subject) && aliases.length === 0) continue;
       const all = state.versions(subject, call.flag('deleted'));
       for (const each of call.flag('latestOnly') ? all.slice(-1) : all) {

@@ -5,6 +5,7 @@
 
 import { isInteger, type Reference } from '../../../client/schema-content.ts';
 import { excessOfRecord } from '../../../client/schemas-topic.ts';
+import { countWhile } from '../../../common/collections/binary-search.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { digestKey, type IntegerKey, integerKey, MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
@@ -86,8 +87,10 @@ export class RegistryState {
     if (found === undefined) return [];
     if (found.sorted === undefined) {
       // Sorting a typed array is many times faster than sorting with a comparator.
-      const numbers = Float64Array.from(found.byNumber.keys(), Number).sort();
-      const all = Array.from(numbers, (number) => found.byNumber.get(integerKey(number))!);
+      const unsorted = [...found.byNumber.values()];
+      const numbers = new Float64Array(unsorted.map(({ version }) => version)).sort();
+      const all = [...unsorted];
+      for (const each of unsorted) all[countWhile(all.length, (at) => numbers[at]! < each.version)] = each;
       found.sorted = { all, live: all.some(({ deleted }) => deleted) ? all.filter(({ deleted }) => !deleted) : all };
     }
     return found.sorted[withDeleted ? 'all' : 'live'];
