@@ -14,6 +14,7 @@ import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import { Account, type AccountResult } from '../copy/account.ts';
+import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { CopyTotal, chargeCompaction } from '../copy/metadata-limits.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
@@ -92,8 +93,8 @@ export async function startMirror(
   const { 'bootstrap.servers': servers = '', ...credentials } = definition.properties;
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
-  const topics = canCheck ? await checkSource(cluster, name, definition, source) : null;
   const account = new Account();
+  const topics = canCheck ? await checkSource(cluster, name, definition, source, account) : null;
   const selects = selectsTopic(definition);
   const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
   if (kept.length > 0)
@@ -130,12 +131,18 @@ function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; ha
   });
 }
 
-async function checkSource(cluster: Cluster, name: string, definition: MirrorDefinition, source: Cluster) {
+async function checkSource(
+  cluster: Cluster,
+  name: string,
+  definition: MirrorDefinition,
+  source: Cluster,
+  account: Account,
+) {
   const local = await cluster.retrying(() => cluster.metadata(null));
   const own = (await listMirrorTopics(cluster)).filter(({ mirror }) => mirror === name);
   const existing = new Set(own.map((topic) => topic.name));
   const topics = await readTopics(source, selectsTopic(definition, existing));
-  const taken = new Set(local.topics.map((topic) => topic.name));
+  const taken = new Set(local.topics.flatMap((topic) => topic.name ?? []));
   for (const topic of own) taken.delete(topic.name);
   const conflicts = topics.map((topic) => topic.name).filter((topic) => taken.has(topic));
   if (conflicts.length > 0) {
@@ -155,9 +162,14 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
     topics.map(({ configs }) => configs['cleanup.policy']),
   );
   total.check();
-  const added = topics.filter((topic) => !existing.has(topic.name));
-  await inParallel(added, PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
-  return topics;
+  const isNew = (topic: TopicDefinition) => !existing.has(topic.name);
+  const names = topics.filter(isNew).map((topic) => topic.name);
+  // The brokers repeat this check, and the status reports their result, so a user who cannot read the queues may go on.
+  const withheld = await topicsOfLocalQueues(cluster, names, [...taken]).catch(() => new Set<string>());
+  for (const topic of withheld) account.omit(`${topic} is not copied, because it would change a queue of this cluster`);
+  const copied = topics.filter((topic) => !withheld.has(topic.name));
+  await inParallel(copied.filter(isNew), PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
+  return copied;
 }
 
 async function checkCreation(

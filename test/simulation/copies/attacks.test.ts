@@ -89,6 +89,16 @@ it.each(['restore', 'mirror'] as const)(
   },
 );
 
+it('a mirror reports at its start that it will withhold the topic of a local queue', async () => {
+  const { world, old, fresh } = await start();
+  await world.createQueue(fresh);
+  await world.finish(new Producer(old.cluster).send('samsa.retry.jobs', [{ value: '"injected"' }]));
+  expect(await world.mirror(old, fresh)).toMatchObject({
+    topics: [],
+    warnings: [expect.stringMatching(/samsa\.retry\.jobs .*would change a queue/)],
+  });
+});
+
 it("a copy cannot block the dead-letter topic of this cluster's own queue with a colliding name", async () => {
   const { world, fresh } = await start();
   await world.createQueue(fresh);
