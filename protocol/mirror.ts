@@ -18,6 +18,7 @@ export interface MirrorTopicState {
   /** See `MIRROR_TOPIC_KEYS`. */
   readonly startOffsets?: string | undefined;
   readonly gaps?: string | undefined;
+  readonly overtaken?: string | undefined;
 }
 
 /** The mirror name given to the topics that `samsa restore` writes to. */

@@ -100,13 +100,14 @@ function statusOf(
     reports.flatMap((report) => report.topics),
     ({ topic }) => topic,
   );
-  const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping, gaps }): MirrorTopicStatus => {
+  const topicStatuses = topics.map((stored): MirrorTopicStatus => {
+    const { name: topic, partitions, error, isStopping } = stored;
     const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
     const shares = reported.get(topic) ?? [];
     const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
     const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
     const lag = isKnown ? sumOf(shares.map((each) => each.lag)) : null;
-    return { topic, partitions, state, lag, problem, missed: gapsOf({ name: topic, gaps }) };
+    return { topic, partitions, state, lag, problem, missed: gapsOf(stored) };
   });
   const sync = reports.find((report) => report.sync !== null)?.sync;
   const promotion = (['stopping', 'promoting'] as const).find((field) => fields?.has(field));

@@ -80,8 +80,12 @@ export function adaptConfigs(topic: string, source: ReadonlyMap<string, string>)
 }
 
 /** Describes the records that the source deleted before they were copied. Returns null if there are none. */
-export function gapsOf({ name: topic, gaps }: Pick<MirrorTopic, 'name' | 'gaps'>): string | null {
-  if (gaps === undefined) return null;
+export function gapsOf({ name, gaps, overtaken }: MirrorTopic): string | null {
+  const stale = `${name} may have deleted keys and aborted records, because the mirror was behind for longer than delete.retention.ms and may have missed tombstones and transaction markers`;
+  return [gaps && deletedRanges(name, gaps), overtaken && stale].filter(Boolean).join('; ') || null;
+}
+
+function deletedRanges(topic: string, gaps: string): string {
   const all = gaps.split(',');
   const [partition = 0, from = 0, to = 0] = all[0]!.split(/[:-]/).map(Number);
   const first = deletedBefore('mirrored', partitionName({ topic, partition }), from, to);

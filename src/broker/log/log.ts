@@ -203,6 +203,11 @@ export class Log {
     return size;
   }
 
+  /** The time of the last append, judging by the modification time of a file. Undefined if the log is empty. */
+  async lastModifiedMs(): Promise<number | undefined> {
+    return [...this.#state.segments.values()].findLast(({ sizeInBytes }) => sizeInBytes > 0)?.lastModifiedMs();
+  }
+
   get segmentCount(): number {
     return this.#state.segments.size;
   }

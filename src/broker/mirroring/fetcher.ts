@@ -114,12 +114,15 @@ export class MirrorFetcher {
       const { mirror } = partition.log.config;
       if (!partition.isLeader || mirror?.mirror !== this.#name || mirror.isStopping || mirror.error !== null) continue;
       const known = previous.get(partition);
-      const storeGap = (from: number, to: number) => this.#gapWrites.run(() => this.#storeGap(partition, from, to));
+      const losses = {
+        storeGap: (from: number, to: number) => this.#gapWrites.run(() => this.#storeGap(partition, from, to)),
+        storeOvertaken: () => this.#gapWrites.run(() => this.#storeOvertaken(partition)),
+      };
       this.#copies.set(
         partition,
         known?.isCurrent
           ? known
-          : new PartitionCopy(partition, mirror.source, this.#ports, storeGap, this.#paceSegment, this.#closing.signal),
+          : new PartitionCopy(partition, mirror.source, this.#ports, losses, this.#paceSegment, this.#closing.signal),
       );
     }
     void this.#lookUpLeaders();
@@ -201,6 +204,12 @@ export class MirrorFetcher {
     await alterConfigs(this.#destination, resource, [
       { name: MIRROR_TOPIC_KEYS.gaps, value, configOperation: AlterConfigOp.SET },
     ]);
+  }
+
+  async #storeOvertaken({ log, topicPartition: { topic } }: Partition): Promise<void> {
+    if (log.config.mirror?.overtaken !== undefined) return;
+    const change = { name: MIRROR_TOPIC_KEYS.overtaken, value: 'true', configOperation: AlterConfigOp.SET };
+    await alterConfigs(this.#destination, { type: ConfigResourceType.TOPIC, name: topic }, [change]);
   }
 
   /**

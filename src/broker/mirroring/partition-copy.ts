@@ -34,7 +34,13 @@ export interface Fetched {
   readonly logStartOffset: number;
 }
 
-type StoreGap = (from: number, to: number) => Promise<void>;
+/** Stores what the copy has missed, so that the status and the promotion report it. */
+interface Losses {
+  /** Records offsets that the source has deleted, from `from` up to but excluding `to`. */
+  storeGap(from: number, to: number): Promise<void>;
+  /** See `MIRROR_TOPIC_KEYS.overtaken`. */
+  storeOvertaken(): Promise<void>;
+}
 
 export class PartitionCopy {
   readonly partition: Partition;
@@ -54,7 +60,7 @@ export class PartitionCopy {
   readonly #logger: Logger;
   readonly #buffers: BrokerPorts['buffers'];
   readonly #scheduler: BrokerPorts['scheduler'];
-  readonly #storeGap: StoreGap;
+  readonly #losses: Losses;
   readonly #paceSegment: () => Promise<void>;
   readonly #closing: AbortSignal;
   #leader: SourceLeader | undefined;
@@ -66,11 +72,12 @@ export class PartitionCopy {
   #isVerified = false;
   /** The last batch of the local log, which is read only once: it may be large, and the source decides when to compare. */
   #last: { readonly endOffset: number; readonly header: ReturnType<typeof headerOf> | undefined } | undefined;
+  /** When the copy last had all of the source's records, or was empty. */
+  #caughtUpAtMs: number | undefined;
   #doubtSinceMs: number | undefined;
   #missingSinceMs: number | undefined;
 
   /**
-   * @param storeGap records offsets that the source has deleted, from `from` up to but excluding `to`
    * @param paceSegment pauses after an append that needed a segment for little or no data
    * @param closing ends the copy, even in the middle of a response
    */
@@ -78,13 +85,13 @@ export class PartitionCopy {
     partition: Partition,
     sourceTopicId: string,
     { clock, loggers, buffers, scheduler }: BrokerPorts,
-    storeGap: StoreGap,
+    losses: Losses,
     paceSegment: () => Promise<void>,
     closing: AbortSignal,
   ) {
     this.#closing = closing;
     this.#paceSegment = paceSegment;
-    this.#storeGap = storeGap;
+    this.#losses = losses;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
     this.sourceTopicId = sourceTopicId;
@@ -190,6 +197,7 @@ export class PartitionCopy {
     const isEmpty = fetchOffset === highWatermark;
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
     await this.#reportDeleted(endOffset, logStartOffset);
+    await this.#reportOvertaken(batches, Math.max(endOffset, logStartOffset));
     const gapEnd = Math.min(nextOffset, logStartOffset);
     const offset = endOffset < gapEnd ? await this.#abortInGap(endOffset, gapEnd) : endOffset;
     for (const append of mirrorAppends(batches, offset, nextOffset)) {
@@ -198,6 +206,7 @@ export class PartitionCopy {
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
+    if (partition.log.logEndOffset >= highWatermark) this.#caughtUpAtMs = this.#clock.now();
     this.#sourceEndOffset = highWatermark;
     this.problem = null;
   }
@@ -231,9 +240,24 @@ export class PartitionCopy {
     if (from >= sourceStartOffset) return;
     // Each gap costs a metadata record, and a source can claim one in every response.
     if (this.#reportedOffset > 0) await this.#paceSegment();
-    await this.#storeGap(from, sourceStartOffset);
+    await this.#losses.storeGap(from, sourceStartOffset);
     this.#reportedOffset = sourceStartOffset;
     this.#logger.warn({ partition: name }, deletedBefore('mirrored', name, from, sourceStartOffset));
+  }
+
+  /**
+   * Stores a warning if compaction has removed records from the batches that start at `from`, and the copy has been behind
+   * for so long that tombstones or transaction markers may be among them.
+   */
+  async #reportOvertaken(batches: readonly BatchView[], from: number): Promise<void> {
+    const { log } = this.partition;
+    if (!log.config.cleanupPolicy.has('compact')) return;
+    const nowMs = this.#clock.now();
+    if (log.logEndOffset === 0) this.#caughtUpAtMs = nowMs;
+    this.#caughtUpAtMs ??= (await log.lastModifiedMs()) ?? nowMs;
+    if (nowMs - this.#caughtUpAtMs <= log.config.deleteRetentionMs) return;
+    const offsetCount = (batches.at(-1)?.nextOffset ?? from) - from;
+    if (batches.reduce((sum, { count }) => sum + count, 0) < offsetCount) await this.#losses.storeOvertaken();
   }
 
   /**

@@ -23,6 +23,8 @@ export const MIRROR_TOPIC_KEYS = {
   startOffsets: `${PREFIX}start.offsets`,
   /** The offsets that the source deleted before they were copied, as `PARTITION:START-END`, separated by commas. */
   gaps: `${PREFIX}gaps`,
+  /** Set if the source's compaction may have removed tombstones or transaction markers before they were copied. */
+  overtaken: `${PREFIX}overtaken`,
 } as const;
 
 /**
@@ -52,6 +54,7 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
     error: configs.get(MIRROR_TOPIC_KEYS.error) ?? null,
     startOffsets: configs.get(MIRROR_TOPIC_KEYS.startOffsets),
     gaps: configs.get(MIRROR_TOPIC_KEYS.gaps),
+    overtaken: configs.get(MIRROR_TOPIC_KEYS.overtaken),
   };
 }
 

@@ -1,4 +1,4 @@
-/** What a restore does when compaction or a deletion has changed the history that it reads. */
+/** What a restore or a mirror does when compaction or a deletion has changed the history that it reads. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
@@ -12,6 +12,7 @@ import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
+import { describeMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import * as offsetRecords from '../../../src/broker/coordinator/group/group-records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -429,4 +430,29 @@ it('a restore to a time does not read a recreated topic that it does not select'
   await world.restore(fresh, { atMs, topics: ['other'], dryRun: true });
   const keys = read.mock.calls.map(([key]) => key).join();
   expect([keys.includes('other'), keys.includes('orders')]).toEqual([true, false]);
+});
+
+it.each([
+  { retentionMs: 5000, isCompacted: true, warns: true },
+  { retentionMs: 5000, isCompacted: false, warns: false },
+  { retentionMs: 60_000, isCompacted: true, warns: false },
+])('a mirror warns only if it may have missed tombstones while it was stopped: %o', async (each) => {
+  const { world, old, fresh, send, supersede } = await start({
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': `${each.retentionMs}`,
+    'min.cleanable.dirty.ratio': each.isCompacted ? '0' : '1',
+  });
+  const missed = async () => {
+    await world.mirror(old, fresh);
+    await world.run(3000);
+    return (await world.finish(describeMirror(fresh.cluster, 'old'))).topics[0]!.missed;
+  };
+  // Neither compaction before the first copy nor the age of the records is a reason to warn.
+  await supersede(() => send({ key: 'gone', value: 'a', timestamp: 1 }));
+  expect(await missed()).toBeNull();
+  await world.finish(stopMirror(fresh.cluster, 'old'));
+  await send({ key: 'gone', value: null });
+  await supersede(() => send({ key: each.isCompacted ? 'other' : `${world.time.now()}`, value: 'a' }));
+  expect(await missed()).toEqual(each.warns ? expect.stringMatching(/orders may .*delete\.retention\.ms/) : null);
+  expect((await world.promote(fresh)).notCopied.join().includes('tombstones')).toBe(each.warns);
 });
