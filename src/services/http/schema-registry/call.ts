@@ -100,12 +100,14 @@ export class Routes {
     let body: Buffer;
     if (result instanceof Object && Symbol.iterator in result) {
       const slices = slicesOf(request, scheduler).begin();
-      const texts: string[] = [];
+      const texts: (string | Buffer)[] = [];
       let listBytes = 0;
       for (const item of result as Iterable<unknown>) {
         if (slices.isOver) await slices.pause();
         if (item === undefined) continue;
-        texts.push(JSON.stringify(item));
+        const text = JSON.stringify(item);
+        // As strings, long items would be promoted to the old generation, where several lists pile up as garbage.
+        texts.push(text.length > Buffer.poolSize ? Buffer.from(text) : text);
         listBytes += Buffer.byteLength(texts.at(-1)!) + 1;
         if (listBytes > maxBytes) {
           throw new RegistryError(
