@@ -26,6 +26,7 @@ const { values: options } = parseArgs({
   options: { minutes: { type: 'string', default: '20' }, only: { type: 'string', default: '' } },
 });
 const PROBLEM = /"level":"(error|fatal)".*/;
+const LOG_LINES = 30;
 /** A KIP-848 consumer, which makes the broker compute a metadata hash. Arguments: the address and a topic. */
 const NEW_CONSUMER = `import sys
 from confluent_kafka import Consumer
@@ -56,11 +57,24 @@ async function ready(command) {
   return broker;
 }
 
+/** Prints the last lines of a program's output as comments. */
+function printEndOfLog(program) {
+  console.log(`# ${program.isRunning() ? 'running' : 'exited'}: ${program.command.join(' ')}`);
+  for (const line of program.log().trimEnd().split('\n').slice(-LOG_LINES)) console.log(`#   ${line}`);
+}
+
 /** Runs a scenario with its own data directory and port. */
 async function each(name, work) {
   if (!new RegExp(options.only).test(name)) return;
   const [data, port] = [windowsPath(mkdtempSync(join(home, 'data-'))), await freePort()];
-  await scenario(`windows: ${name}`, () => work({ data, port, args: brokerArguments(data, port) }));
+  await scenario(`windows: ${name}`, () =>
+    work({ data, port, args: brokerArguments(data, port) }).catch((error) => {
+      console.log(`# failed at ${new Date().toISOString()}`);
+      // The soak leaves dozens of killed brokers, of which only the most recent matter.
+      programs.slice(-3).forEach(printEndOfLog);
+      throw error;
+    }),
+  );
   for (const program of programs) await program.stop('SIGKILL');
   programs = [];
 }

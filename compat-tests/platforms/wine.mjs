@@ -80,6 +80,7 @@ export class Wine {
     const isRunning = () => child.exitCode === null && child.signalCode === null;
     const exited = new Promise((resolve) => child.once('exit', resolve));
     return {
+      command,
       log,
       logPath: path,
       isRunning,
