@@ -15,8 +15,8 @@ import { parseArgs } from 'node:util';
 import { nodeOf, programOf } from '../../scripts/release/program.mjs';
 import { buildSingleFile } from '../../scripts/release/single-file.mjs';
 import { CODEC_TOPICS, kafkajs, output, scenario } from '../artefacts/support.mjs';
-import { freePort } from '../support/ports.mjs';
-import { leave } from '../support/scenarios.mjs';
+import { freePort, isUnused } from '../support/ports.mjs';
+import { leave, until } from '../support/scenarios.mjs';
 import { folder, npmInstall, pythonWith } from '../support/tools.mjs';
 import { packageFor } from './package-for.mjs';
 import { Wine, windowsPath } from './wine.mjs';
@@ -157,6 +157,10 @@ await each('soak: retention, compaction, deletions, kills and a scanner', async 
     await setTimeout(Math.random() * 20);
     await broker.stop('SIGKILL');
     kills++;
+    // Windows resets the connections of a killed process, but Wine's server sometimes keeps one open, and kafkajs never
+    // gives up on an open connection. Reset them once the listener is gone, and before the next broker can accept any.
+    await until(`Wine to close port ${port}`, () => isUnused(port));
+    workload.resetConnections();
     broker = await ready([...samsa, ...args]);
     await writing;
   }

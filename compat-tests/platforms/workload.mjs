@@ -3,6 +3,7 @@
  * acknowledged record. It runs on every platform.
  */
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 import { fresh, until } from '../support/scenarios.mjs';
 
@@ -37,6 +38,7 @@ export class Workload {
   /** For each topic, the acknowledged records by offset. */
   #acknowledged = new Map();
   #sent = 0;
+  #sockets = new Set();
   #kafka;
   #producer;
 
@@ -50,7 +52,12 @@ export class Workload {
 
   constructor(port) {
     const options = { brokers: [`127.0.0.1:${port}`], connectionTimeout: 30_000, requestTimeout: 120_000 };
-    this.#kafka = new kafkajs.Kafka({ ...options, logLevel: kafkajs.logLevel.NOTHING });
+    const socketFactory = ({ host, port, onConnect }) => {
+      const socket = connect({ host, port }, onConnect);
+      this.#sockets.add(socket);
+      return socket.once('close', () => this.#sockets.delete(socket));
+    };
+    this.#kafka = new kafkajs.Kafka({ ...options, socketFactory, logLevel: kafkajs.logLevel.NOTHING });
     this.admin = this.#kafka.admin();
     this.#producer = this.#kafka.producer({ allowAutoTopicCreation: false });
   }
@@ -122,6 +129,11 @@ export class Workload {
       await consumer.disconnect();
     }
     return found;
+  }
+
+  /** Fails all open connections, as if the broker's host had reset them. */
+  resetConnections() {
+    for (const socket of this.#sockets) socket.destroy(new Error('connection reset'));
   }
 
   async close() {

@@ -31,7 +31,8 @@ export async function freePort({ from, below } = range) {
   throw new Error(`all ports from ${from} to ${below - 1} are in use`);
 }
 
-async function isUnused(port) {
+/** Whether nothing listens on a loopback TCP port. */
+export async function isUnused(port) {
   const server = createServer();
   if (!(await opens(server.listen(port, host)))) return false;
   await once(server.close(), 'close');
