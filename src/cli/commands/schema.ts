@@ -28,7 +28,8 @@ interface NewSchemaFlags extends RegistryFlags, ForceFlag {
 
 export async function listSchemas(session: Session, flags: RegistryFlags): Promise<void> {
   const { state, configIn } = await open(session, flags);
-  const rows = state.subjects().flatMap((subject) =>
+  const subjects = state.subjects().toSorted();
+  const rows = subjects.flatMap((subject) =>
     state
       .versions(subject)
       .slice(-1)
