@@ -1,7 +1,7 @@
 /** A copy must not change which schema decodes the records of a topic that is not copied. */
 import { expect, test } from 'vitest';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
-import type { SchemaRecord } from '../../src/client/schemas-topic.ts';
+import { highestIdsRecord, type SchemaRecord } from '../../src/client/schemas-topic.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 import { versionsWithId } from '../../src/services/schema-registry/queries.ts';
 import { contextRecord, schemaKey } from '../../src/services/schema-registry/store/records.ts';
@@ -12,6 +12,7 @@ const schema = (subject: string, id: number, type: string, more = {}): SchemaRec
   value: JSON.stringify({ subject, version: 1, id, schema: `"${type}"`, ...more }),
 });
 const refersTo = (subject: string, name = 'r') => ({ references: [{ name, subject, version: 1 }] });
+const tombstoneOf = ({ key }: SchemaRecord): SchemaRecord => ({ key, value: null });
 const isOrders = (topic: string) => topic === 'orders';
 const ONLY_ORDERS = { selectsTopic: isOrders };
 const ALL = { selectsTopic: undefined };
@@ -66,7 +67,35 @@ test('an earlier copy follows its deletion, but not a change of its ID', () => {
     }).records;
   const deleted = schema(':.x:payments-value', 7, 'long', { deleted: true });
   expect(follow(deleted)).toEqual([deleted]);
-  expect(follow(schema(':.x:payments-value', 1, 'long', { deleted: true }))).toEqual([]);
+  expect(follow(schema(':.x:payments-value', 1, 'long', { deleted: true }))).toEqual([
+    highestIdsRecord(new Map([['.x', 7]])),
+    tombstoneOf(deleted),
+  ]);
+});
+
+test.each([
+  ['has its tombstone', true],
+  ['has compacted its tombstone', false],
+])('a copy is deleted if its replacement is withheld, and the source %s', (_, hasTombstone) => {
+  const [own, old] = [schema('own', 1, 'int'), schema('common', 2, 'long')];
+  const { copies } = copy([old], [own], ALL);
+  const scope = { ...ALL, isCopy: (identity: string) => copies.includes(identity) };
+  const lacking = { ...schema('own', 3, 'string', { version: 2 }), key: schemaKey({ subject: 'own', version: 2 }) };
+  const replacement = schema('common', 4, 'r', { references: [{ name: 'r', subject: 'own', version: 2 }] });
+  const source = [...(hasTombstone ? [old, tombstoneOf(old)] : []), lacking, replacement];
+  const { state, records, withheld, released } = copy(source, [own, old], scope);
+  expect(state.versions('common', true)).toEqual([]);
+  expect(withheld).toContain('common');
+  expect(released).toEqual(copies);
+  expect(copy(source, [own, old, ...records], scope).records).toEqual([]);
+});
+
+test('a copy is kept if only a change to the same schema is withheld', () => {
+  const [own, old] = [schema('own', 1, 'int'), schema('a', 1, 'int')];
+  const { copies } = copy([old], [own], ALL);
+  const ruleSet = { domainRules: [{ name: 'swap', type: 'CEL', mode: 'READ', expr: '0' }] };
+  const scope = { ...ALL, isCopy: (identity: string) => copies.includes(identity) };
+  expect(copy([schema('a', 1, 'int', { ruleSet })], [own, old], scope)).toMatchObject({ records: [], copies });
 });
 
 const OWN = [schema('common', 1, 'int'), schema('own', 2, 'r', refersTo('common'))];

@@ -183,7 +183,13 @@ export function* selectSchemas(
   }
   const shadows = yield* shadowsAmong(changes.values(), ownVersions, local, scope);
   const withheld = yield* withReferrers(changes, (each) => own.has(each.subject!) || shadows.has(each));
-  for (const { slot } of withheld) changes.delete(slot);
+  for (const { slot, identity } of withheld) {
+    const current = local.get(slot);
+    // The source has deleted a version whose number it uses for another schema, even if the tombstone is gone.
+    if (current?.schema !== undefined && current.identity !== identity) changes.set(slot, tombstoneOf(current));
+    else changes.delete(slot);
+    yield;
+  }
   if (conflict !== undefined || reservesOnly) changes.clear();
 
   const result = new Map(local);
@@ -291,13 +297,7 @@ function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, E
     } else if (state.has(slot)) {
       // A later record has replaced this one.
     } else if (entry.schema && ((entry.isDeleted && isCleared) || version <= clearedUpTo.get(subject)!)) {
-      state.set(slot, {
-        ...entry,
-        schema: undefined,
-        lookup: undefined,
-        references: [],
-        record: { key: record.key, value: null },
-      });
+      state.set(slot, tombstoneOf(entry));
     } else if (entry.schema && !entry.isDeleted && version <= deletedUpTo.get(subject)!) {
       const value = JSON.stringify({ ...fieldsOf(record.value!), deleted: true });
       state.set(slot, { ...entry, isDeleted: true, record: { key: record.key, value } });
@@ -309,6 +309,11 @@ function* stateOf(entries: readonly Entry[]): Generator<undefined, Map<string, E
     yield;
   }
   return ordered;
+}
+
+function tombstoneOf(entry: Entry): Entry {
+  const record = { key: entry.record.key, value: null };
+  return { ...entry, schema: undefined, lookup: undefined, references: [], record };
 }
 
 /**
