@@ -1,13 +1,15 @@
 /** Tests certificates that Java 17, and therefore Apache Kafka, accepts but that OpenSSL rejects by default. */
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:https';
-import { DEFAULT_CIPHERS, getCiphers } from 'node:tls';
+import { DEFAULT_CIPHERS, getCiphers, type PeerCertificate } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import { Settings } from '../../../src/common/config/settings.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { oldCertificates } from '../../../src/common/platform/network/certificate-rules.ts';
+import { oldCertificates, rejectedByJava } from '../../../src/common/platform/network/certificate-rules.ts';
 import type { ClientTls } from '../../../src/common/platform/network/network.ts';
+import { tlsOptions } from '../../../src/common/platform/network/node-network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { nodeTls } from '../../../src/common/security/client-tls.ts';
 import { startHttp } from '../../services/http/support.ts';
@@ -90,6 +92,22 @@ describe('a weak certificate', () => {
     const seen = clusterIdAt(weakPort, { ...alice, ca: ca.cert, verifiesHostName: false });
     await expect(seen).rejects.toMatchObject({ cause: { message: expect.stringContaining(fault) } });
   });
+});
+
+test('a certificate that OpenSSL accepts but that is not valid DER is rejected without an exception', () => {
+  const { raw } = new X509Certificate(ca.cert);
+  // Give the signed part BER's indefinite length.
+  const end = 8 + raw.readUInt16BE(6);
+  const parts = [raw.subarray(0, 5), Buffer.of(0x80), raw.subarray(8, end), Buffer.of(0, 0), raw.subarray(end)];
+  const issuerCertificate = new X509Certificate(Buffer.concat(parts)).toLegacyObject();
+  const leaf = { ...new X509Certificate(alice.cert).toLegacyObject(), issuerCertificate };
+  expect(rejectedByJava(leaf, false)).toContain('cannot be parsed');
+});
+
+test("an exception in Node's host name check rejects the server", () => {
+  const { checkServerIdentity } = tlsOptions('localhost', 1, { ca: ca.cert, verifiesHostName: true });
+  const leaf: PeerCertificate = { ...new X509Certificate(alice.cert).toLegacyObject(), subjectaltname: 'DNS:"' };
+  expect(checkServerIdentity!('localhost', leaf)).toMatchObject({ cause: { code: 'ERR_TLS_CERT_ALTNAME_FORMAT' } });
 });
 
 test.each([

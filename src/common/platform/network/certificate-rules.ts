@@ -43,8 +43,17 @@ export function withJavaSecurityLevel<T extends TlsRange>(tls: T, defaultCiphers
 /**
  * Returns the reason why Java would reject the peer's certificate, or undefined if Java would accept it. A SHA-1
  * signature is rejected only if the certificate comes from one of the public CAs that ship with Node and Java.
+ * Never throws: OpenSSL accepts encodings other than DER, and an exception in a TLS callback ends the process.
  */
 export function rejectedByJava(leaf: PresentedCertificate, isPublicAuthority: boolean): string | undefined {
+  try {
+    return weaknessOf(leaf, isPublicAuthority);
+  } catch (failure) {
+    return `a certificate in its chain cannot be parsed (${String(failure)})`;
+  }
+}
+
+function weaknessOf(leaf: PresentedCertificate, isPublicAuthority: boolean): string | undefined {
   for (let at: PresentedCertificate | undefined = leaf; at !== undefined; at = issuerOf(at)) {
     const { signature, rsaBits } = strengthOf(new X509Certificate(at.raw));
     if (rsaBits < MIN_RSA_BITS) return `a certificate in its chain has an RSA key of only ${rsaBits} bits`;

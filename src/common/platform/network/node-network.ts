@@ -76,7 +76,12 @@ export function tlsOptions(host: string, port: number, tls: ClientTls): Connecti
     checkServerIdentity(name, certificate) {
       const refused = rejectedByJava(certificate, tls.ca === undefined);
       if (refused !== undefined) return new Error(`the server's certificate is not trusted: ${refused}`);
-      return verifiesHostName ? checkServerIdentity(name, certificate) : undefined;
+      try {
+        return verifiesHostName ? checkServerIdentity(name, certificate) : undefined;
+      } catch (cause) {
+        // Node 20 does not catch exceptions from this callback.
+        return new Error("the names in the server's certificate cannot be parsed", { cause });
+      }
     },
   };
 }
