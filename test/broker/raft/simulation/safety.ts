@@ -5,6 +5,8 @@ import type { Entry } from './disk.ts';
 
 interface Committed {
   readonly epoch: number;
+  /** The epoch in which the batch was committed. Later than `epoch` if a later leader committed it. */
+  readonly commitEpoch: number;
   readonly content: string;
 }
 
@@ -39,26 +41,34 @@ export class Safety {
     return true;
   }
 
-  /** Checks leader completeness: a new leader must have all previously committed batches. */
+  /**
+   * Checks leader completeness: a new leader must have all batches that were committed up to its epoch. A delayed vote
+   * can elect a leader after a later epoch has committed batches, including older ones. Such a leader may lack them,
+   * and cannot commit anything because a majority has left its epoch.
+   */
   leadsWith(log: readonly Entry[], logStartOffset: number, nodeId: number, epoch: number): void {
     const own = new Map(log.map((entry) => [entry.baseOffset, entry]));
     for (const [offset, committed] of this.#committed) {
-      if (offset < logStartOffset || committed.epoch > epoch) continue;
+      if (offset < logStartOffset || committed.commitEpoch > epoch) continue;
       if (own.get(offset)?.epoch !== committed.epoch) {
         throw new Violation(`node ${nodeId} leads epoch ${epoch} without the committed batch at offset ${offset}`);
       }
     }
   }
 
-  /** Checks that a committed batch never changes and is identical on every node. */
-  committed(nodeId: number, { baseOffset, lastOffset, epoch, frames, controls }: LoggedBatch): void {
+  /**
+   * Checks that a committed batch never changes and is identical on every node.
+   * @param nodeEpoch the node's current epoch. The first node to report a batch determines its commit epoch.
+   */
+  committed(nodeId: number, batch: LoggedBatch, nodeEpoch = batch.epoch): void {
+    const { baseOffset, lastOffset, epoch, frames, controls } = batch;
     const content = frames.length > 0 ? frames.join() : JSON.stringify(controls);
     const known = this.#committed.get(baseOffset);
     if (known === undefined) {
       if (baseOffset < this.#committedEnd) {
         throw new Violation(`node ${nodeId} sees a batch begin at offset ${baseOffset}, inside one that is committed`);
       }
-      this.#committed.set(baseOffset, { epoch, content });
+      this.#committed.set(baseOffset, { epoch, commitEpoch: nodeEpoch, content });
       this.#digests.set(lastOffset + 1, digest(this.#digests.get(baseOffset) ?? '', content));
       this.#committedEnd = lastOffset + 1;
     } else if (known.epoch !== epoch || known.content !== content) {

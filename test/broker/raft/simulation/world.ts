@@ -215,7 +215,7 @@ export class World {
           if (batch.baseOffset !== node.endOffset) {
             throw new Violation(`node ${key.id} was handed offset ${batch.baseOffset}, ${node.endOffset} was next`);
           }
-          safety.committed(key.id, batch);
+          safety.committed(key.id, batch, node.raft?.epoch);
           handed(batch.lastOffset + 1, safety.digestAt(batch.lastOffset + 1)!);
         },
         onSnapshot: (content, id) => {
