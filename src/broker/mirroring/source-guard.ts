@@ -59,6 +59,8 @@ const MAX_CHARS: Readonly<Record<string, number>> = {
 /** This broker's limit for the names in requests. */
 const DEFAULT_MAX_CHARS = 4096;
 const MAX_ERROR_CHARS = 400;
+/** One response could otherwise suspend a mirror for 24 days. A broker enforces longer throttles by muting the connection. */
+const MAX_THROTTLE_MS = 2000;
 
 export class SourceGuard implements ResponseGuard {
   readonly #ports: Pick<MirrorPorts, 'clock' | 'scheduler'>;
@@ -178,8 +180,8 @@ export class SourceGuard implements ResponseGuard {
   }
 
   /**
-   * Checks the lengths in a decoded struct, and shortens its error message. Yields the field of each struct, and the
-   * topic and partition that it is about.
+   * Checks the lengths in a decoded struct, and shortens its error message and throttle time. Yields the field of each
+   * struct, and the topic and partition that it is about.
    */
   *#check(struct: object, inField: string, parent: string): Generator<readonly [field: string, path: string], void> {
     const { name, topic, topicName, topicId, partitionIndex } = Object(struct);
@@ -188,6 +190,8 @@ export class SourceGuard implements ResponseGuard {
       if (typeof value === 'string') {
         if (field === 'errorMessage') Object.assign(struct, { errorMessage: value.slice(0, MAX_ERROR_CHARS) });
         else this.#checkScalar(field, value);
+      } else if (field === 'throttleTimeMs') {
+        Object.assign(struct, { throttleTimeMs: Math.min(value, MAX_THROTTLE_MS) });
       } else if (inField === 'coverage' && Array.isArray(value)) {
         // One broker may coordinate all partitions of the offsets topic, so they count as entries.
         for (const _ of value) yield [inField, path];

@@ -113,6 +113,37 @@ it("an outage of the source's coordinator does not make its groups count repeate
   expect(problems).toEqual([expect.stringMatching(UNAVAILABLE)]);
 });
 
+it.each(['FetchResponse', 'MetadataResponse'])(
+  'one %s with an enormous throttle time delays a mirror only briefly',
+  async (name) => {
+    const world = new Sites(1);
+    const [old, fresh] = [await world.open(), await world.open()];
+    const producer = new Producer(old.cluster);
+    await world.finish(producer.send('orders', [{ partition: 0, value: 'a' }]));
+    await world.mirror(old, fresh);
+    await world.run(3000);
+    const { decode } = SourceGuard.prototype;
+    let isThrottled = false;
+    const spy = vi.spyOn(SourceGuard.prototype, 'decode').mockImplementation(function (this: SourceGuard, ...args) {
+      const [response, , frame] = args;
+      if (response.name === name && !isThrottled) {
+        // The throttle time follows the correlation ID and the header's tagged fields.
+        frame.writeInt32BE(2 ** 31 - 1, 5);
+        isThrottled = true;
+      }
+      return decode.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+    await world.until('the source throttles the mirror', () => isThrottled, 10_000);
+    await world.finish(producer.send('later', [{ partition: 0, value: 'a' }]));
+    await world.run(20_000);
+    expect(await world.finish(describeMirror(fresh.cluster, 'old'))).toMatchObject({
+      problems: [],
+      topics: ['later', 'orders'].map((topic) => ({ topic, lag: 0, problem: null })),
+    });
+  },
+);
+
 /** Three brokers, each of which has the only replica of some coordinator partitions. */
 async function startThree(settings = {}) {
   const world = new BrokerCluster(1);
