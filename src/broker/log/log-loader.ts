@@ -8,6 +8,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import { IntegerSet } from '../../common/collections/safe-keys.ts';
+import { keepingModifiedTime } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { decodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import { ProducerState } from './appends/producer-state.ts';
@@ -661,7 +662,9 @@ class LogLoader {
       epochs: this.#epochs,
       repair: (at) => this.#repair(segment, at, limit),
     });
-    return recovery.run();
+    if (segment.sizeInBytes === 0) return recovery.run();
+    // Retention, compaction and mirrors take the modification time for the time of the last append.
+    return keepingModifiedTime(this.#storage.fs, segment.path('.log'), () => recovery.run());
   }
 
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */

@@ -456,3 +456,20 @@ it.each([
   expect(await missed()).toEqual(each.warns ? expect.stringMatching(/orders may .*delete\.retention\.ms/) : null);
   expect((await world.promote(fresh)).notCopied.join().includes('tombstones')).toBe(each.warns);
 });
+
+it('a mirror warns of missed tombstones after its broker was killed, and can be promoted by force', async () => {
+  const { world, old, fresh, send, supersede } = await start({
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': '20000',
+    'min.cleanable.dirty.ratio': '0',
+  });
+  await send({ key: 'gone', value: 'a' });
+  await world.mirror(old, fresh);
+  await world.run(3000);
+  world.kill(fresh);
+  await send({ key: 'gone', value: null });
+  await supersede(() => send({ key: 'other', value: 'a' }));
+  await world.revive(fresh);
+  await world.run(3000);
+  expect((await world.promote(fresh, { force: true })).notCopied.join()).toContain('missed tombstones');
+});

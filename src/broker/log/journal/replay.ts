@@ -8,7 +8,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type File, type FileSystem, keepingModifiedTime } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { CLEAN_SHUTDOWN } from '../directories/clean-shutdown.ts';
 import { offsetOfFile, segmentFileName } from '../directories/file-names.ts';
@@ -129,7 +129,7 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
       const { sameBytes, isConflict } = await compare(file, position, bytes);
       mayWrite &&= !isConflict;
       // Write even if the bytes match: after a failed flush, they may exist only in the page cache.
-      if (mayWrite) await file.write([bytes], position);
+      if (mayWrite) await keepingModifiedTime(fs, path, () => file.write([bytes], position));
       else if (sameBytes < bytes.length) unapplied.push(bytes.subarray(sameBytes));
     }
     await file.sync();

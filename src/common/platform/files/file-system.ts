@@ -195,3 +195,14 @@ export async function syncParents(fs: FileSystem, directory: string): Promise<vo
     });
   }
 }
+
+/** Runs `rewrite`, which adds nothing new to a file, and then restores the file's modification time. */
+export async function keepingModifiedTime<T>(fs: FileSystem, path: string, rewrite: () => Promise<T>): Promise<T> {
+  const { modifiedMs } = await fs.stat(path);
+  const result = await rewrite();
+  await fs.setModifiedMs(path, modifiedMs).catch((error) => {
+    // Only a file's owner may set its times, even if others may write to it.
+    if (codeOf(error) !== 'EPERM') throw error;
+  });
+  return result;
+}
