@@ -55,6 +55,13 @@ describe('a client certificate over https://', () => {
     expect(await statusFor(port, mallory)).toBeNull();
   });
 
+  test('is refused if its chain exceeds the limits', async () => {
+    const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
+    const { port } = http.listeners[0]!;
+    expect(await statusFor(port, { ...alice, cert: alice.cert + ca.cert.repeat(9) })).toBe(201);
+    expect(await statusFor(port, { ...alice, cert: alice.cert + ca.cert.repeat(10) })).toBeNull();
+  });
+
   test('still authenticates the client in a resumed TLS session', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const agent = new Agent({ ca: ca.cert, servername: 'localhost', ...alice });

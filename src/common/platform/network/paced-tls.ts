@@ -2,9 +2,11 @@
  * TLS to an untrusted server (ADR 0137). Node normally runs TLS as soon as bytes arrive, so a server could make the
  * handshakes or key updates of all its connections fall into one event loop turn.
  */
+import { constants } from 'node:crypto';
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
+import { HandshakeScreen } from './handshake-screen.ts';
 import type { Pace, Socket } from './network.ts';
 
 /** No finite-field groups: the server chooses their size, and a single key exchange cannot be paced. */
@@ -19,12 +21,20 @@ export function connectPacedTls(
 ): Socket {
   const tls = process.getBuiltinModule('node:tls');
   // This throws for an invalid key, so it comes before the TCP connection.
-  const secureContext = tls.createSecureContext({ ...options, ciphers: `${options.ciphers}:!kDHE`, ecdhCurve: GROUPS });
+  const secureContext = tls.createSecureContext({
+    ...options,
+    ciphers: `${options.ciphers}:!kDHE`,
+    ecdhCurve: GROUPS,
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  });
   const tcp = connect({ host, port, noDelay: true });
   // Write errors are reported by `forward`, with their original cause.
   const wire = new Duplex({ read: () => {}, write: (chunk, _encoding, done) => tcp.write(chunk, () => done()) });
   const socket = tls.connect({ ...options, secureContext, socket: wire }, onConnect);
   socket.on('close', () => tcp.destroy());
+  const screen = new HandshakeScreen('SERVER');
+  socket.on('keylog', (line) => screen.onKeylog(line, socket));
+  socket.on('secureConnect', () => screen.onSecure());
   // A paused stream would buffer the bytes, and pass them on later, outside `pace`.
   const tryPush = (chunk: Buffer | null): boolean => {
     if (wire.readableFlowing !== true) return false;
@@ -37,7 +47,7 @@ export function connectPacedTls(
     }
   };
   const forward = async (): Promise<void> => {
-    for await (const chunk of tcp) await push(chunk);
+    for await (const chunk of tcp) for (const piece of screen.pass(chunk)) await push(piece);
     await push(null);
   };
   forward().catch((failure) => socket.destroy(failure));

@@ -16,6 +16,7 @@ import type { Clock, Timer } from '../clock.ts';
 import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import { javaAddress, networkOf } from './ip-address.ts';
 import type { ClientTls, Socket, TlsVersion } from './network.ts';
+import { screenClients } from './screen-clients.ts';
 
 /** The handshake timeout, and the maximum number of concurrent handshakes per listener. */
 const HANDSHAKE_MS = 10_000;
@@ -112,10 +113,13 @@ export class TlsFront {
    */
   #create(tls: ListenerTls): Server {
     const server = createServer(serverOptions(tls));
+    if (tls.clientAuth !== 'none') screenClients(server);
     server.on('secureConnection', (socket) => this.#secured(socket, tls));
     server.on('tlsClientError', (error, socket) => {
       const pending = this.#pending.get(keyOf(socket));
-      if (pending !== undefined) this.#fail(pending, reasonOf(error));
+      // A closed connection is reported in `begin`, with its possible causes.
+      const isClosed = 'code' in error && error.code === 'ECONNRESET';
+      if (pending !== undefined && !isClosed) this.#fail(pending, reasonOf(error));
       socket.destroy();
     });
     return server;

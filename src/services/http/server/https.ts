@@ -12,6 +12,7 @@ import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { screenClients } from '../../../common/platform/network/screen-clients.ts';
 import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
 import { subjectName } from '../../../common/security/distinguished-name.ts';
 import { ANONYMOUS, type Principal } from '../../../common/security/principal.ts';
@@ -68,6 +69,7 @@ export class Https {
    */
   watch(server: FastifyInstance['server']): void {
     if (this.#current.clientAuth === 'none') return;
+    screenClients(server);
     server.on('secureConnection', (socket: Secured) => {
       const certificate = socket.getPeerX509Certificate()?.raw;
       if (certificate === undefined) return;

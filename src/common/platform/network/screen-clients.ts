@@ -1,0 +1,60 @@
+/** Puts a `HandshakeScreen` between a TLS server and its clients. */
+import type { EventEmitter } from 'node:events';
+import { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
+import { HandshakeScreen } from './handshake-screen.ts';
+import type { Socket } from './network.ts';
+
+const ENDPOINTS = ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const;
+
+/**
+ * Screens the certificates of the server's future clients. A refusal is a `tlsClientError`. All bytes of these
+ * connections pass through JavaScript, so use it only if the server requests certificates.
+ */
+export function screenClients(server: EventEmitter): void {
+  // The server's constructor adds the first listener, which starts TLS.
+  const startTls = server.listeners('connection')[0] as (wire: Duplex) => void;
+  server.off('connection', startTls);
+  // Node reports secrets only if the server has a listener.
+  server.on('keylog', () => {});
+  server.prependListener('connection', (tcp: Socket) => {
+    const screen = new HandshakeScreen('CLIENT');
+    const wire = wireOf(tcp, screen);
+    const endpoints = Object.fromEntries(ENDPOINTS.map((name) => [name, { value: tcp[name] }]));
+    // Node does not link a TLS socket to its stream, so each connection reports to its own view of the server.
+    const emit = (event: string, ...args: [...Buffer[], TLSSocket]): boolean => {
+      const socket = args.at(-1) as TLSSocket;
+      Object.defineProperties(socket, endpoints);
+      if (event === 'keylog') screen.onKeylog(args[0] as Buffer, socket);
+      if (event === 'secureConnection') screen.onSecure();
+      return server.emit(event, ...args);
+    };
+    startTls.call(Object.create(server, { emit: { value: emit } }), wire);
+    // The TLS socket has copied this setting, and now decides alone when to close.
+    tcp.allowHalfOpen = wire.allowHalfOpen = true;
+  });
+}
+
+function wireOf(tcp: Socket, screen: HandshakeScreen): Duplex {
+  const wire = new Duplex({
+    allowHalfOpen: tcp.allowHalfOpen,
+    read: () => void tcp.resume(),
+    writev(chunks, done) {
+      tcp.cork();
+      for (const [at, { chunk }] of chunks.entries()) tcp.write(chunk, at === chunks.length - 1 ? done : undefined);
+      tcp.uncork();
+    },
+    final: (done) => void tcp.end(done),
+  });
+  tcp.on('data', (chunk: Buffer) => {
+    try {
+      for (const piece of screen.pass(chunk)) if (!wire.push(piece)) tcp.pause();
+    } catch (refusal) {
+      wire.destroy(refusal as Error);
+    }
+  });
+  tcp.on('end', () => wire.push(null));
+  tcp.on('error', (failure) => wire.destroy(failure));
+  tcp.on('close', () => wire.destroy());
+  return wire.on('close', () => tcp.destroy());
+}

@@ -1,0 +1,118 @@
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import { connect, createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { elements } from '../../../src/common/platform/der.ts';
+import { HandshakeScreen } from '../../../src/common/platform/network/handshake-screen.ts';
+import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
+import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
+import { authority } from '../../support/certificates.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+
+const ca = authority();
+const own = ca.issue({ CN: 'peer' });
+
+/** A copy of the CA's certificate with a key on P-256, given by its parameters instead of its name. */
+function withExplicitCurve(): string {
+  const sequence = (parts: Buffer[]): Buffer => {
+    const body = Buffer.concat(parts);
+    return Buffer.concat([Buffer.of(0x30, 0x82, body.length >> 8, body.length & 255), body]);
+  };
+  const partsOf = (der: Buffer) => elements(elements(der)[0]!.value).map(({ whole }) => whole);
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
+  const [signed, ...signature] = partsOf(new X509Certificate(ca.cert).raw);
+  const fields = partsOf(signed!).with(6, publicKey.export({ type: 'spki', format: 'der' }));
+  return new X509Certificate(sequence([sequence(fields), ...signature])).toString();
+}
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+async function connectToSource(peer: SecureContextOptions, serve = (socket: TLSSocket) => void socket.end('served')) {
+  const port = await listen(createTlsServer({ ...own, ...peer }, (socket) => serve(socket.on('error', () => {}))));
+  const tls = { ca: ca.cert, verifiesHostName: false, ...(peer.ciphers ? { ciphers: peer.ciphers } : {}) };
+  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, pace: async (work) => work() }, () => {});
+  onTestFinished(() => void socket.destroy());
+  return once(socket, 'data').then(String, String);
+}
+
+async function acceptClient(peer: SecureContextOptions): Promise<string> {
+  const versions = { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' } as const;
+  const ciphers = peer.ciphers ? { ciphers: peer.ciphers } : {};
+  const front = new TlsFront(
+    { ...own, ...versions, ...ciphers, ca: [ca.cert], clientAuth: 'required' },
+    new SimulatedClock(),
+  );
+  const server = createServer({ pauseOnConnect: true });
+  const client = connect({ host: '127.0.0.1', port: await listen(server), rejectUnauthorized: false, ...own, ...peer });
+  client.on('error', () => {}).end('served');
+  onTestFinished(() => void client.destroy());
+  const [socket] = await once(server, 'connection');
+  onTestFinished(() => void socket.destroy());
+  return new Promise((resolve) =>
+    front.begin(socket, { done: (secured) => resolve(once(secured, 'data').then(String)), failed: resolve }),
+  );
+}
+
+describe.each([
+  ['a source', connectToSource],
+  ['a client', acceptClient],
+])('%s', (_, outcomeOf) => {
+  describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
+    const large = ca.issue({ CN: 'large' }, ['x'.repeat(17_000)]).cert;
+    test.each([
+      ['10 certificates', ca.cert.repeat(9), 'served'],
+      ['a chain that spans records', large, 'served'],
+      ['11 certificates', ca.cert.repeat(10), 'more than 10 certificates'],
+      ['an enormous chain', large.repeat(2), 'more than 32768 bytes'],
+      ['explicit curve parameters', large + withExplicitCurve(), 'explicit curve parameters'],
+    ])('that sends %s', async (_, chain, outcome) => {
+      expect(await outcomeOf({ maxVersion, cert: own.cert + chain })).toContain(outcome);
+    });
+  });
+
+  test.each([
+    'TLS_AES_128_GCM_SHA256',
+    'TLS_CHACHA20_POLY1305_SHA256',
+    'TLS_AES_128_CCM_SHA256',
+    'TLS_AES_128_CCM_8_SHA256',
+  ])('can use %s', async (suite) => {
+    expect(await outcomeOf({ ciphers: `${suite}:HIGH:@SECLEVEL=0` })).toBe('served');
+  });
+});
+
+test('a source that asks for a second hello is screened too', async () => {
+  expect(await connectToSource({ ecdhCurve: 'P-384' })).toBe('served');
+  expect(await connectToSource({ ecdhCurve: 'P-384', cert: own.cert + withExplicitCurve() })).toContain('explicit');
+});
+
+test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'the reason for refusing a client is still reported with %s',
+  async (maxVersion) => {
+    expect(await acceptClient({ maxVersion, ...authority('other').issue({ CN: 'peer' }) })).toContain(
+      'not signed by a CA',
+    );
+    expect(await acceptClient({ maxVersion, cert: '', key: '' })).toContain('presented no certificate');
+  },
+);
+
+test('a source cannot renegotiate', async () => {
+  const outcome = await connectToSource({ maxVersion: 'TLSv1.2' }, (socket) => {
+    socket.on('error', () => socket.destroy()).resume();
+    socket.renegotiate({}, () => socket.end('renegotiated'));
+  });
+  expect(outcome).toContain('handshake failure');
+});
+
+test('nothing that the screen cannot read reaches OpenSSL', () => {
+  const pass = (hex: string) => [...new HandshakeScreen('CLIENT').pass(Buffer.from(hex, 'hex'))];
+  expect(() => pass('140303000101170303000100')).toThrow('unexpected encrypted record');
+  expect(() => pass('1403030000')).toThrow('empty ChangeCipherSpec');
+  expect(() => pass('160303000419000000')).toThrow('compressed');
+  expect(() => pass('1603030000'.repeat(257))).toThrow('more than 256 records');
+  expect(pass('802e0103031603030000')).toEqual([Buffer.from('802e010303', 'hex')]);
+});
