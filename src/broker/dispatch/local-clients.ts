@@ -1,11 +1,13 @@
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
+import { shareFetchRequest } from '../../../protocol/schema/78-share-fetch.ts';
 import { BrokerConnection, type ClientPorts, type ReceivingPorts } from '../../client/broker-connection.ts';
 import type { OpenBroker } from '../../client/cluster.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
 import { Throttles } from '../../client/throttles.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
-import type { Connection, FrameHandler } from '../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -40,6 +42,8 @@ export interface LocalClientOptions extends Pick<ClientPorts, 'unpackingTurn'> {
   readonly principal?: Principal;
   /** The maximum size of a record extracted from a compressed batch. Default: 8 MiB. */
   readonly maxRecordBytes?: number;
+  /** Decides when each request to this broker starts. By default, requests start immediately. */
+  readonly pace?: ((start: () => void) => void) | undefined;
 }
 
 export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 'onOversized'> {
@@ -98,6 +102,7 @@ export class LocalClients {
       const route = { client: poolClientOf(user), address: other, listenerName, signal: closed.signal };
       return this.#options.userConnections.open(route, connect);
     };
+    const serveUser = principal === undefined ? serve : servedAs(principal, serve);
     const client = new LocalClient({
       clientId,
       clock,
@@ -113,7 +118,7 @@ export class LocalClients {
       address,
       newestVersions: this.#newestVersions,
       openOther,
-      serve: principal === undefined ? serve : servedAs(principal, serve),
+      serve: options.pace === undefined ? serveUser : paced(options.pace, serveUser),
       identity: { ...listener, clientHost, clientPort },
       maxRequestBytes: config.socketRequestMaxBytes,
     });
@@ -140,6 +145,20 @@ export class LocalClients {
     }
     return { address, listenerName: name, securityProtocol: config.securityProtocols.get(name) ?? 'PLAINTEXT' };
   }
+}
+
+/**
+ * Wraps `serve` so that requests wait for `pace`. Fetch responses wait too, because one append can complete any number
+ * of them.
+ */
+function paced(pace: (start: () => void) => void, serve: FrameHandler): FrameHandler {
+  return (frame, connection, turn) => {
+    const apiKey = frame.readInt16BE(0);
+    const start = async () => (connection.isClosed ? null : serve(frame, connection, turn));
+    const response = new Promise<FrameResponse>((resolve) => pace(() => resolve(start())));
+    if (apiKey !== fetchRequest.apiKey && apiKey !== shareFetchRequest.apiKey) return response;
+    return response.then((parts) => new Promise((resolve) => pace(() => resolve(parts))));
+  };
 }
 
 /**

@@ -17,6 +17,8 @@ import { OBJECT_BYTES } from './scan-budget.ts';
 const HARMLESS_BYTES = 16 * 1024;
 /** An uncompressed response up to this size needs no turn. It has at most 500 headers, or 140 KB once decoded. */
 const TURNLESS_BYTES = 1024;
+/** Even empty partitions take time. More of them can outlast a slice, and a client should queue one slice at a time. */
+const TURNLESS_PARTITIONS = 32;
 /** The `maxObjects` of a queue's reads. A broker copies the records and headers of one such read in one step. */
 export const QUEUE_MAX_OBJECTS = 8192;
 /**
@@ -37,7 +39,7 @@ export class TurnRefused extends KafkaError {
  */
 export type UnpackingTurn = <T>(packedBytes: number, work: () => Promise<T>, maxWaitMs?: number) => Promise<T>;
 
-/** Runs `work`, which unpacks the given fetched batches. Waits for a turn unless they are small and uncompressed. */
+/** Runs `work`, which unpacks the given fetched batches. Waits for a turn unless they are few, small and uncompressed. */
 export function inTurn<T>(
   turn: UnpackingTurn | undefined,
   fetched: readonly Buffer[],
@@ -45,7 +47,8 @@ export function inTurn<T>(
   maxWaitMs?: number,
 ) {
   const packedBytes = fetched.reduce((sum, { length }) => sum + length, 0);
-  if (turn === undefined || (packedBytes <= TURNLESS_BYTES && !fetched.some(mayBeCompressed))) return work();
+  const isSmall = packedBytes <= TURNLESS_BYTES && fetched.length <= TURNLESS_PARTITIONS;
+  if (turn === undefined || (isSmall && !fetched.some(mayBeCompressed))) return work();
   return turn(packedBytes, work, maxWaitMs);
 }
 

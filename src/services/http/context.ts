@@ -45,8 +45,10 @@ export interface HttpContext {
    * closes.
    */
   clientOf(request: FastifyRequest): LocalClient;
-  /** Creates an additional local client, which the caller must close. */
+  /** Creates a paced local client for a consumer that outlives the request. The caller must close it. */
   newClientOf(request: FastifyRequest): LocalClient;
+  /** Call this before a stream or a consuming WebSocket gets its local client, which is then paced (`Pacing`). */
+  streamOpened(request: FastifyRequest): void;
   /**
    * Runs work that must continue even if the HTTP connection closes, and gives it a dedicated client. The request
    * counts towards the in-flight limits until the work completes. A shutdown waits a limited time for the work to

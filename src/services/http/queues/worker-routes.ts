@@ -175,6 +175,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     async (socket, request) => {
       const share = context.admitted(request);
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+      context.streamOpened(request);
       const { topic, format } = request.query;
       const options = {
         socket,

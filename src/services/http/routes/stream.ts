@@ -93,6 +93,10 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request, reply) => {
       // A connection serves one stream at a time, so the connection limit also bounds the number of streams.
       await turnOf(reply.raw);
+      context.streamOpened(request);
+      // Streams are long-lived and may wait to start, so they count against the connection limit instead of the in-flight
+      // limits.
+      context.admitted(request).last();
       const { offset, key, format } = request.query;
       const login = context.loginOf(request);
       const from = request.headers['last-event-id'] || offset;
@@ -129,8 +133,6 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
 
       reply.hijack();
       context.open.streams++;
-      // Streams are long-lived, so they count against the connection limit instead of the in-flight limits.
-      context.admitted(request).last();
       reply.raw.writeHead(200, {
         'content-type': `${EVENT_STREAM}; charset=utf-8`,
         'cache-control': 'no-cache, no-transform',

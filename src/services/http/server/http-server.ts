@@ -33,6 +33,7 @@ import { ConnectionSlots } from './connection-slots.ts';
 import { Connections, poolClientAt } from './connections.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
+import { Pacing } from './pacing.ts';
 
 function isBroker(node: NodeFacade): node is BrokerFacade {
   return 'localClient' in node;
@@ -121,7 +122,12 @@ export class HttpServer {
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
     const pools = new MessagePools(config.httpMaxInFlightBytes, clock);
-    const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes, pools);
+    const connections = new Connections(
+      isBroker(broker) ? broker : undefined,
+      config.httpConsumeMaxRecordBytes,
+      pools,
+      new Pacing(clock),
+    );
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
@@ -158,7 +164,8 @@ export class HttpServer {
         };
       },
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
-      newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
+      newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal, true),
+      streamOpened: (request) => connections.streamOpened(request.socket, authentication.loginOf(request).principal),
       outliving(request, serve) {
         const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
         const done = work.then(ignore, ignore).then(() => void unfinished.delete(done));
