@@ -31,6 +31,8 @@ test.skipIf(lacksTarAndCurl).each(ARCHIVES)(
   async (name) => {
     const settings = {
       'log.retention.ms': '-1',
+      // A fetch reads one segment, and the archived records are old enough to make the next write roll it.
+      'log.roll.ms': String(Number.MAX_SAFE_INTEGER),
       'offsets.topic.num.partitions': '2',
       'transaction.state.log.num.partitions': '2',
       'share.coordinator.state.topic.num.partitions': '2',
