@@ -329,7 +329,7 @@ describe('checkpoint and metadata files', () => {
     ['cleaner-offset-checkpoint', '0\n2\na 3 42\n', 'line 2 declares 2 entries, but 1 follow'],
     ['leader-epoch-checkpoint', '0\n1\nnonsense\n', 'line 3 is malformed: "nonsense"'],
     ['meta.properties', 'version=1\n', 'has no cluster.id'],
-    ['quorum-state', '{"leaderId":"x"}', 'is not a whole number'],
+    ['quorum-state', '{"leaderId":"x"}', 'is not a 32-bit integer'],
   ])('reports a corrupt %s', async (name, content, what) => {
     const { exitCode, stderr } = await dump([written(name, content)]);
     expect(exitCode).toBe(1);
