@@ -2,11 +2,17 @@
  * Scenarios that compare what `read_committed` and `read_uncommitted` consumers see of open, committed and aborted
  * transactions.
  */
+import { until } from '../../support/scenarios.mjs';
 import { NOW, ZERO } from './common.mjs';
 
 export async function reads({ ask, request, start, settled }) {
   const topics = [{ name: 'read', numPartitions: 1, replicationFactor: 1 }];
   await request('CreateTopics', 7, { topics, timeoutMs: 10_000 });
+  // Apache Kafka responds before the new partition has a leader.
+  await until('a leader of read-0', async () => {
+    const latest = { replicaId: -1, topics: [{ name: 'read', partitions: [{ partitionIndex: 0, timestamp: -1n }] }] };
+    return (await request('ListOffsets', 8, latest)).topics[0].partitions[0].errorCode === 0;
+  });
   const look = async (when) => {
     for (const [isolationLevel, name] of ['uncommitted', 'committed'].entries()) {
       for (const [version, fetchOffset] of [
