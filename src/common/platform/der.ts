@@ -1,5 +1,8 @@
 /** Reads DER, the encoding of certificates. */
 
+const VERSION_TAG = 0xa0;
+const EXTENSIONS_TAG = 0xa3;
+
 export interface Element {
   readonly tag: number;
   readonly value: Buffer;
@@ -23,12 +26,13 @@ export function objectIdentifier(bytes: Buffer): string {
   return [root, first - root * 40, ...rest].join('.');
 }
 
-/** Parses a sequence of DER elements. Throws `RangeError` if an element has an invalid length. */
+/** Parses a sequence of DER elements. Throws `RangeError` for an invalid or indefinite length, or a multi-byte tag. */
 export function elements(bytes: Buffer): Element[] {
   const found: Element[] = [];
   for (let at = 0; at < bytes.length; ) {
     const tag = bytes.readUInt8(at);
     let length = bytes.readUInt8(at + 1);
+    if ((tag & 0x1f) === 0x1f || length === 0x80) throw new RangeError('invalid DER: an element is encoded as BER');
     let begin = at + 2;
     if (length >= 0x80) {
       const size = length & 0x7f;
@@ -40,4 +44,13 @@ export function elements(bytes: Buffer): Element[] {
     at = begin + length;
   }
   return found;
+}
+
+/** Returns the names and the extensions of a certificate (RFC 5280, section 4.1). Throws if it is not valid DER. */
+export function certificateFields(certificate: Buffer): { issuer: Element; subject: Element; extensions: Element[] } {
+  const fields = elements(elements(elements(certificate)[0]!.value)[0]!.value);
+  const [_serialNumber, _algorithm, issuer, _validity, subject] = fields.slice(fields[0]?.tag === VERSION_TAG ? 1 : 0);
+  if (issuer === undefined || subject === undefined) throw new RangeError('invalid certificate: it has no subject');
+  const extensions = fields.find(({ tag }) => tag === EXTENSIONS_TAG);
+  return { issuer, subject, extensions: extensions ? elements(elements(extensions.value)[0]!.value) : [] };
 }

@@ -2,7 +2,7 @@
  * Formats a certificate subject like Java's `X500Principal.getName()` (RFC 2253). Kafka uses this string as the
  * principal name.
  */
-import { type Element, elements, objectIdentifier } from '../platform/der.ts';
+import { certificateFields, type Element, elements, objectIdentifier } from '../platform/der.ts';
 
 /**
  * The attribute keywords that Java uses in RFC 2253 names, keyed by OID. Any other attribute is written as its OID and
@@ -19,7 +19,6 @@ const KEYWORDS: Readonly<Record<string, string>> = {
   '0.9.2342.19200300.100.1.1': 'UID',
   '0.9.2342.19200300.100.1.25': 'DC',
 };
-const CONTEXT_0 = 0xa0;
 const BMP_STRING = 0x1e;
 const UNIVERSAL_STRING = 0x1c;
 /**
@@ -33,11 +32,7 @@ const UTF8_STRING = 0x0c;
  * Returns the subject of a DER certificate that OpenSSL has accepted. Throws `RangeError` if it is not a certificate.
  */
 export function subjectName(certificate: Buffer): string {
-  const [body] = elements(elements(certificate)[0]!.value);
-  const fields = elements(body!.value);
-  // The certificate's fields are, in order: version (optional), serial number, algorithm, issuer, validity and subject.
-  const subject = fields[fields[0]!.tag === CONTEXT_0 ? 5 : 4]!;
-  return distinguishedName(subject.whole);
+  return distinguishedName(certificateFields(certificate).subject.whole);
 }
 
 /** Formats a DER-encoded distinguished name. */
@@ -72,7 +67,8 @@ function textOf({ tag, value }: Element): string | undefined {
 /** Escapes special characters and leading and trailing spaces, as Java does. */
 function escaped(text: string): string {
   const lead = text.length - text.trimStart().length;
-  const isSpace = (index: number): boolean => index < lead || index >= text.trimEnd().length;
+  const end = text.trimEnd().length;
+  const isSpace = (index: number): boolean => index < lead || index >= end;
   return Array.from({ length: text.length }, (_, index) => {
     const char = text.charAt(index);
     if (char === '\0') return '\\00';

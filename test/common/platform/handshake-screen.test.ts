@@ -13,18 +13,36 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const ca = authority();
 const own = ca.issue({ CN: 'peer' });
 
-/** A copy of the CA's certificate with a key on P-256, given by its parameters instead of its name. */
-function withExplicitCurve(): string {
-  const sequence = (parts: Buffer[]): Buffer => {
-    const body = Buffer.concat(parts);
-    return Buffer.concat([Buffer.of(0x30, 0x82, body.length >> 8, body.length & 255), body]);
-  };
-  const partsOf = (der: Buffer) => elements(elements(der)[0]!.value).map(({ whole }) => whole);
-  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
-  const [signed, ...signature] = partsOf(new X509Certificate(ca.cert).raw);
-  const fields = partsOf(signed!).with(6, publicKey.export({ type: 'spki', format: 'der' }));
-  return new X509Certificate(sequence([sequence(fields), ...signature])).toString();
+const hex = (text: string): Buffer => Buffer.from(text, 'hex');
+function der(tag: number, ...parts: Buffer[]): Buffer {
+  const body = Buffer.concat(parts);
+  return Buffer.concat([Buffer.of(tag, 0x82, body.length >> 8, body.length & 255), body]);
 }
+const extension = (oid: string, ...entries: Buffer[]): Buffer =>
+  der(0xa3, der(0x30, der(0x30, hex(`0603${oid}`), der(0x04, der(0x30, ...entries)))));
+
+/** A copy of the CA's certificate in which some signed fields are replaced. */
+function altered(changes: { issuer?: Buffer; key?: Buffer; extensions?: Buffer }): string {
+  const partsOf = (bytes: Buffer) => elements(elements(bytes)[0]!.value).map(({ whole }) => whole);
+  const [signed, ...signature] = partsOf(new X509Certificate(ca.cert).raw);
+  const byPosition: Record<number, Buffer | undefined> = { 3: changes.issuer, 6: changes.key, 7: changes.extensions };
+  const fields = partsOf(signed!).map((field, at) => byPosition[at] ?? field);
+  return new X509Certificate(der(0x30, der(0x30, ...fields), ...signature)).toString();
+}
+
+/** The key is on P-256, given by its parameters instead of its name. */
+function withExplicitCurve(): string {
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
+  return altered({ key: publicKey.export({ type: 'spki', format: 'der' }) });
+}
+
+const withDistributionPoints = (issuerParts: number, points: number): string =>
+  altered({
+    issuer: der(0x30, hex('310a300806035504030c0161'.repeat(issuerParts))),
+    extensions: extension('551d1f', hex('3004a002a100'.repeat(points))),
+  });
+const withConstraints = (count: number): string =>
+  altered({ extensions: extension('551d1e', der(0xa1, hex('3003820161'.repeat(count)))) });
 
 async function listen(server: Server): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -70,6 +88,13 @@ describe.each([
       ['11 certificates', ca.cert.repeat(10), 'more than 10 certificates'],
       ['an enormous chain', large.repeat(2), 'more than 32768 bytes'],
       ['explicit curve parameters', large + withExplicitCurve(), 'explicit curve parameters'],
+      ['many distribution points', withDistributionPoints(20, 500), 'served'],
+      ['distribution points with a long issuer', withDistributionPoints(200, 500), 'too many CRL distribution points'],
+      ['the same in several certificates', withDistributionPoints(50, 500).repeat(4), 'too many CRL distribution'],
+      ['many name constraints', withConstraints(1000), 'served'],
+      ['name constraints with many names', large + withConstraints(1000), 'too many names'],
+      ['extensions of indefinite length', altered({ extensions: hex('a38030000000') }), 'encoded as BER'],
+      ['extensions with a multi-byte tag', altered({ extensions: hex('bf03023000') }), 'encoded as BER'],
     ])('that sends %s', async (_, chain, outcome) => {
       expect(await outcomeOf({ maxVersion, cert: own.cert + chain })).toContain(outcome);
     });
@@ -109,10 +134,10 @@ test('a source cannot renegotiate', async () => {
 });
 
 test('nothing that the screen cannot read reaches OpenSSL', () => {
-  const pass = (hex: string) => [...new HandshakeScreen('CLIENT').pass(Buffer.from(hex, 'hex'))];
+  const pass = (bytes: string) => [...new HandshakeScreen('CLIENT').pass(hex(bytes))];
   expect(() => pass('140303000101170303000100')).toThrow('unexpected encrypted record');
   expect(() => pass('1403030000')).toThrow('empty ChangeCipherSpec');
   expect(() => pass('160303000419000000')).toThrow('compressed');
   expect(() => pass('1603030000'.repeat(257))).toThrow('more than 256 records');
-  expect(pass('802e0103031603030000')).toEqual([Buffer.from('802e010303', 'hex')]);
+  expect(pass('802e0103031603030000')).toEqual([hex('802e010303')]);
 });

@@ -1,9 +1,10 @@
 /**
  * Checks an untrusted peer's certificates before OpenSSL sees them. OpenSSL parses and verifies a whole chain in one step
- * on the event loop, and 4 KB of keys with crafted curve parameters take it seconds. The limits are Java's defaults.
+ * on the event loop, and 4 KB of keys with crafted curve parameters take it seconds.
  */
 import { type CipherCCMTypes, createDecipheriv, createHmac } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { certificateFields, elements, objectIdentifier } from '../der.ts';
 
 /** Java's `jdk.tls.maxCertificateChainLength` and `jdk.tls.maxHandshakeMessageSize`. */
 const MAX_CERTIFICATES = 10;
@@ -11,6 +12,10 @@ const MAX_CHAIN_BYTES = 32_768;
 const MAX_RECORDS = 256;
 /** The OIDs of the two field types. Explicit curve parameters need one, and even BER has no other encoding for it. */
 const FIELD_TYPES = ['2a8648ce3d0101', '2a8648ce3d0102'];
+const EXTENSION = { subjectAltName: '2.5.29.17', nameConstraints: '2.5.29.30', crlDistributionPoints: '2.5.29.31' };
+/** Limits on the product of two sizes in bytes, such as 256 bytes of issuer name by 16 KiB of distribution points. */
+const MAX_DISTRIBUTION_POINT_WORK = 2 ** 22;
+const MAX_NAME_CONSTRAINT_WORK = 2 ** 24;
 
 const HEADER_BYTES = 5;
 const RECORD = { changeCipherSpec: 20, handshake: 22, encrypted: 23 };
@@ -130,16 +135,42 @@ export class HandshakeScreen {
   }
 }
 
-/** Throws if Java would refuse the Certificate message without verifying it. */
+/** Throws if the Certificate message could be expensive to verify. */
 function checkChain(message: Buffer, isTls13: boolean): void {
   if (message.length > MAX_CHAIN_BYTES) throw new Error(`the certificate chain has more than ${MAX_CHAIN_BYTES} bytes`);
   if (FIELD_TYPES.some((oid) => message.includes(oid, 0, 'hex'))) {
     throw new Error('a certificate has explicit curve parameters; use a named curve');
   }
+  const chain: Buffer[] = [];
   // TLS 1.3 adds a context before the list, and extensions after each certificate.
-  for (let at = isTls13 ? 4 + message.readUInt8(0) : 3, count = 1; at < message.length; count++) {
-    if (count > MAX_CERTIFICATES) throw new Error(`the chain has more than ${MAX_CERTIFICATES} certificates`);
-    at += 3 + message.readUIntBE(at, 3);
-    if (isTls13) at += 2 + message.readUInt16BE(at);
+  for (let at = isTls13 ? 4 + message.readUInt8(0) : 3; at < message.length; ) {
+    if (chain.length === MAX_CERTIFICATES) throw new Error(`the chain has more than ${MAX_CERTIFICATES} certificates`);
+    const end = at + 3 + message.readUIntBE(at, 3);
+    chain.push(message.subarray(at + 3, end));
+    at = isTls13 ? end + 2 + message.readUInt16BE(end) : end;
+  }
+  checkQuadraticWork(chain);
+}
+
+/**
+ * OpenSSL copies the issuer's name for each CRL distribution point, and compares each name with each name constraint.
+ * It does both even if no trusted CA has signed the chain.
+ */
+function checkQuadraticWork(chain: readonly Buffer[]): void {
+  let [distributionPointWork, nameBytes, constraintBytes] = [0, 0, 0];
+  for (const { issuer, subject, extensions } of chain.map(certificateFields)) {
+    nameBytes += subject.value.length;
+    for (const { value } of extensions) {
+      const id = objectIdentifier(elements(value)[0]!.value);
+      if (id === EXTENSION.crlDistributionPoints) distributionPointWork += value.length * issuer.value.length;
+      if (id === EXTENSION.subjectAltName) nameBytes += value.length;
+      if (id === EXTENSION.nameConstraints) constraintBytes += value.length;
+    }
+  }
+  if (distributionPointWork > MAX_DISTRIBUTION_POINT_WORK) {
+    throw new Error('the certificate chain has too many CRL distribution points for the length of its issuer names');
+  }
+  if (nameBytes * constraintBytes > MAX_NAME_CONSTRAINT_WORK) {
+    throw new Error('the certificate chain has too many names for the number of its name constraints');
   }
 }
