@@ -41,6 +41,17 @@ describe('a consumer group', () => {
     await expect.poll(next).toBe(5);
   });
 
+  it('assigns members that joined during a background computation without waiting for a heartbeat', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1000 });
+    await fixture.enter('a');
+    await Promise.all(['b', 'c', 'd'].map((id) => fixture.enter(id)));
+    const epochs = async () => {
+      await fixture.clock.advance(1);
+      return fixture.coordinator.describeConsumerGroup(GROUP);
+    };
+    await expect.poll(epochs).toMatchObject({ groupEpoch: 5, assignmentEpoch: 5 });
+  });
+
   it('assigns a partition to its new owner only after the previous owner has confirmed that it released the partition', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');

@@ -5,8 +5,9 @@ import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
 import { rangeAssignor } from '../assignors/range.ts';
 import { uniformAssignor } from '../assignors/uniform.ts';
-import type { GroupState } from '../group-state.ts';
-import type { Assigning, NextGroup } from '../modern/targets.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { type Assigning, type NextGroup, updatedTarget } from '../modern/targets.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { topicIdsOf } from './subscriptions.ts';
 
@@ -43,7 +44,20 @@ export function consumerAssigning(
       const spec = specOf(state, next, members);
       return { assignor: ASSIGNORS.get(preferredAssignor(state, members.values()))!, spec, size: sizeOf(spec) };
     },
+    // The next heartbeat may be seconds away. Its sender would reconcile to the outdated target, and need another round.
+    onOutdated: () => state.timers.schedule(`reassign-${groupId}`, 0, () => reassign(state, groupId)),
   };
+}
+
+function reassign(state: GroupState, groupId: string): GroupWrite<void> {
+  const records: ModernRecord[] = [];
+  const group = state.consumerGroup(groupId);
+  const [member] = group?.members.values() ?? [];
+  if (group !== undefined && member !== undefined) {
+    const next = { group, member, replacedId: null };
+    updatedTarget(state, next, group.epochs().epoch, consumerAssigning(state, next), records);
+  }
+  return { records, response: undefined };
 }
 
 function specOf(

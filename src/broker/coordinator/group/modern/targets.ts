@@ -39,6 +39,8 @@ export interface Assigning<M extends ModernMember, Spec> {
    * Prepares the assignor and its input. The returned `size` is the number of members plus the number of partitions.
    */
   plan(members: ReadonlyMap<string, M>): { assignor: Job<Spec, GroupAssignment>; spec: Spec; size: number };
+  /** Called if the group epoch advanced during a background computation. By default, the next heartbeat restarts it. */
+  onOutdated?(): void;
 }
 
 export function nextMembers<M extends ModernMember>({
@@ -82,6 +84,7 @@ export function updatedTarget<M extends ModernMember, Spec>(
   }
   state.background.run(key, assignor, spec, (result) => {
     const current = assigning.find();
+    if (current !== undefined && current.epochs().epoch > epoch) assigning.onOutdated?.();
     const isUsable = current !== undefined && fits(current, epoch, result);
     return {
       records: isUsable ? targetRecords(state, current, epoch, result, current.members) : [],
