@@ -131,12 +131,13 @@ try {
       assert.ok(Math.abs(ms - kafka[i][1]) <= Math.min(2000, kafka[i][1] / 4), what);
     }
   });
-  await step("the Java clients' rates are within 10% of their quotas", async () => {
+  await step("the Java clients' rates are within 10% of their quotas, or as low as with Apache Kafka", async () => {
     const [samsa, kafka] = await Promise.all(brokers.map(rates));
     const shares = Object.entries(limits).map(([quota, limit]) => [quota, samsa[quota] / limit, kafka[quota] / limit]);
     for (const [quota, ours, theirs] of shares)
       console.log(`# ${quota}: ${ours.toFixed(3)} of the quota, Apache Kafka ${theirs.toFixed(3)}`);
-    for (const [quota, ours] of shares) assert.ok(Math.abs(ours - 1) <= 0.1, quota);
+    // A throttled Fetch returns no records, so the consumer reaches only about 85% of its quota with Apache Kafka too.
+    for (const [quota, ours, theirs] of shares) assert.ok(ours >= Math.min(0.9, theirs - 0.03) && ours <= 1.1, quota);
   });
 } finally {
   await Promise.all(brokers.map((broker) => broker.stop()));
