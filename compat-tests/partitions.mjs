@@ -103,18 +103,7 @@ async function verifyAll(when, count) {
   const client = await Raw.connect(broker.address);
   let wrong = 0;
   for (const topic of topics) {
-    const body = {
-      ...{ replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 50 * 1024 ** 2, isolationLevel: 0 },
-      ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
-      topics: [
-        {
-          topic,
-          partitions: indexes().map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1024 ** 2 })),
-        },
-      ],
-    };
-    const { responses } = await client.request('Fetch', 11, body);
-    for (const { partitionIndex, errorCode, highWatermark, records } of responses[0].partitions) {
+    for (const { partitionIndex, errorCode, highWatermark, records } of await fetchAll(client, topic, indexes())) {
       const text = records?.toString('latin1') ?? '';
       const isThere = Array.from({ length: count }, (_, i) => text.includes(`${topic}-${partitionIndex}-${i}.`));
       if (errorCode !== 0 || highWatermark !== count || isThere.includes(false)) wrong++;
@@ -122,6 +111,23 @@ async function verifyAll(when, count) {
   }
   client.close();
   check(`${when}: ${partitions - wrong} of ${partitions} partitions return their ${count} records`, wrong === 0);
+}
+
+/**
+ * A response for many partitions counts as full after 200 ms of reads. Like a consumer, this then fetches the partitions
+ * that were left out, as long as each response has records.
+ */
+async function fetchAll(client, topic, wanted) {
+  const partitions = wanted.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1024 ** 2 }));
+  const { responses } = await client.request('Fetch', 11, {
+    ...{ replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 50 * 1024 ** 2, isolationLevel: 0 },
+    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+    topics: [{ topic, partitions }],
+  });
+  const results = responses[0].partitions;
+  const end = results.findLastIndex(({ errorCode, records }) => errorCode !== 0 || records?.length > 0) + 1;
+  if (end === 0 || end === wanted.length) return results;
+  return [...results.slice(0, end), ...(await fetchAll(client, topic, wanted.slice(end)))];
 }
 
 function indexes() {
