@@ -55,7 +55,7 @@ export interface FetchOptions {
   readonly mayStream?: boolean;
   /** Returns the partition, or throws if this reader may not read it. Called again after a wait. */
   readonly find: (wanted: FetchPartition) => Partition;
-  /** Spreads fetches that continue after a wait over event loop turns, if they are large or have had no room. */
+  /** Spreads fetches that continue after a wait over event loop turns, unless they are cheap. */
   readonly resumed?: TurnBudget | undefined;
 }
 
@@ -298,6 +298,13 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.#isRefused = false;
     this.#response.fullAtMs = undefined;
     this.#response.waitEnded();
+    const { client, follower, resumed } = this.#options;
+    // One append can wake any number of consumers. The budget covers their responses too, which cost more than the reads.
+    if (resumed === undefined || this.#isCheap(follower === undefined ? 1 : FEW_PARTITIONS)) this.#readAndFinish();
+    else resumed.run(client, () => this.#readAndFinish());
+  }
+
+  #readAndFinish(): void {
     try {
       this.#when(this.#read(), (reads) => this.#finishOrWaitForRoom(reads));
     } catch (error) {
@@ -381,16 +388,18 @@ export class Fetch extends SyncPromise<FetchReads> {
   #read(): FetchReads | Promise<FetchReads> {
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#resume(this.#noProgress()) : null));
-    if (!turn) return null;
-    return this.#hasWaited ? this.#resume(this.#noProgress()) : this.#readOn(this.#noProgress());
+    return turn ? this.#readOn(this.#noProgress()) : null;
   }
 
-  /** Reads after a wait or a file read. Any number of those can end at once, for example with one append. */
+  /** Reads after a wait for the connection or a file read. Any number of those can end at once. */
   #resume(progress: Progress): FetchReads | Promise<FetchReads> {
     const { client, resumed } = this.#options;
-    const isCheap = this.#partitions.length <= FEW_PARTITIONS && this.#roomDeadlineMs === undefined;
-    if (resumed === undefined || isCheap) return this.#readOn(progress);
+    if (resumed === undefined || this.#isCheap(FEW_PARTITIONS)) return this.#readOn(progress);
     return resumed.call(client, () => (this.#isAbandoned() ? null : this.#readOn(progress)));
+  }
+
+  #isCheap(maxPartitions: number): boolean {
+    return this.#partitions.length <= maxPartitions && this.#roomDeadlineMs === undefined;
   }
 
   #noProgress(): Progress {
