@@ -4,10 +4,11 @@
  */
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
+import { afterMicrotasks } from '../../../common/platform/microtasks.ts';
 
-/** This covers only the start of each request. Its response and its writes can take several times as long. */
+/** A step is charged until its microtasks have run, because that is where a response is copied and decoded. */
 const MS_PER_TURN = 1;
-/** The least that a step is charged, because some do all their work in microtasks. */
+/** The least that a step is charged, so that the limit does not depend on the resolution of the clock. */
 const MIN_STEP_MS = 1 / 16;
 /** One turn accepts a connection, and the next reads its request. */
 const HOLD_TURNS = 2;
@@ -16,6 +17,7 @@ const MAX_SKIPPED_TURNS = 32;
 
 interface Pace {
   readonly waiting: (() => void)[];
+  isRunning: boolean;
   spentMs: number;
   heldTurns: number;
   skippedTurns: number;
@@ -30,11 +32,11 @@ export class Pacing {
     this.#clock = clock;
   }
 
-  /** Calls `start` now if the client has time left, and otherwise in a later turn, in order. It must not throw. */
+  /** Calls `start` after the client's earlier steps, in the first turn with time left. It must not throw. */
   run(client: string, start: () => void): void {
     const pace = this.#paceOf(client);
-    if (pace.waiting.length === 0 && pace.spentMs < MS_PER_TURN) this.#charge(pace, start);
-    else pace.waiting.push(start);
+    pace.waiting.push(start);
+    this.#runNext(pace);
   }
 
   /**
@@ -49,7 +51,7 @@ export class Pacing {
 
   #paceOf(client: string): Pace {
     return getOrInsert(this.#paces, client, () => {
-      const pace = { waiting: [], spentMs: 0, heldTurns: 0, skippedTurns: 0 };
+      const pace = { waiting: [], isRunning: false, spentMs: 0, heldTurns: 0, skippedTurns: 0 };
       this.#clock.nextTurn(() => this.#renew(client, pace));
       return pace;
     });
@@ -65,12 +67,18 @@ export class Pacing {
     if (isHeld) return;
     pace.spentMs = 0;
     pace.skippedTurns = 0;
-    while (pace.waiting.length > 0 && pace.spentMs < MS_PER_TURN) this.#charge(pace, pace.waiting.shift()!);
+    this.#runNext(pace);
   }
 
-  #charge(pace: Pace, start: () => void): void {
+  #runNext(pace: Pace): void {
+    if (pace.isRunning || pace.spentMs >= MS_PER_TURN || pace.waiting.length === 0) return;
     const startMs = this.#clock.monotonic();
-    start();
-    pace.spentMs += Math.max(MIN_STEP_MS, this.#clock.monotonic() - startMs);
+    pace.isRunning = true;
+    pace.waiting.shift()!();
+    afterMicrotasks(() => {
+      pace.isRunning = false;
+      pace.spentMs += Math.max(MIN_STEP_MS, this.#clock.monotonic() - startMs);
+      this.#runNext(pace);
+    });
   }
 }
