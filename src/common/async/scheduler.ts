@@ -6,6 +6,8 @@
  *    request pauses.
  * 3. The remaining work is queued by class. Each event loop turn runs only a few items from each class, so the delay
  *    for a small request stays bounded however long the queues are.
+ * 4. Some steps of long work cannot yield. After a slow one, the queue rests for a few milliseconds, because a small
+ *    request needs several turns, and would otherwise wait for such a step in each of them.
  */
 import type { Clock } from '../platform/clock.ts';
 
@@ -20,6 +22,11 @@ export const TURN_MS = 0.5;
  * on a large session or group, and `TURN_MS` alone would allow one of those per connection.
  */
 const CLIENT_MS_PER_TURN = 50;
+
+/** A `long` item that takes at least this long is followed by a rest. */
+const SLOW_ITEM_MS = 20;
+/** Long enough for a small request to write to its log and respond. */
+const REST_MS = 5;
 
 /** The classes of queued work, and how many items of each class run per event loop turn. */
 const PARTS_PER_TURN = {
@@ -55,7 +62,9 @@ export class Scheduler {
     this.#clock = clock;
     this.#onBegin = onBegin;
     this.resumed = new TurnBudget(clock);
-    this.#lines = new Map(Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new WorkQueue(clock, parts)]));
+    this.#lines = new Map(
+      Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new WorkQueue(clock, parts, work === 'long')]),
+    );
   }
 
   /** Calls `run` in a later event loop turn, after all previously queued work of the same class. */
@@ -202,29 +211,50 @@ export class TurnBudget {
 class WorkQueue {
   readonly #clock: Clock;
   readonly #partsPerTurn: number;
+  readonly #mayRest: boolean;
   readonly #waiting: (() => void)[] = [];
   #isTurnScheduled = false;
+  #turnBeganMs = 0;
+  #restEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, partsPerTurn: number) {
+  constructor(clock: Clock, partsPerTurn: number, mayRest: boolean) {
     this.#clock = clock;
     this.#partsPerTurn = partsPerTurn;
+    this.#mayRest = mayRest;
   }
 
   add(run: () => void): void {
     this.#waiting.push(run);
-    this.#schedule();
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
+    this.#clock.nextTurn(this.#turn);
   }
 
-  #schedule(): void {
-    if (this.#isTurnScheduled || this.#waiting.length === 0) return;
-    this.#isTurnScheduled = true;
-    this.#clock.nextTurn(() => {
-      try {
-        for (let left = this.#partsPerTurn; left > 0 && this.#waiting.length > 0; left--) this.#waiting.shift()!();
-      } finally {
-        this.#isTurnScheduled = false;
-        this.#schedule();
-      }
-    });
-  }
+  readonly #turn = (): void => {
+    if (this.#mayRest) this.#turnBeganMs = this.#clock.monotonic();
+    if (this.#turnBeganMs < this.#restEndMs) {
+      this.#clock.after(this.#restEndMs - this.#turnBeganMs, this.#continue);
+      this.#restEndMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
+    try {
+      for (let left = this.#partsPerTurn; left > 0 && this.#waiting.length > 0; left--) this.#waiting.shift()!();
+    } finally {
+      this.#continue();
+    }
+  };
+
+  /** Schedules the items that had to wait for others. */
+  readonly #continue = (): void => {
+    this.#isTurnScheduled = this.#waiting.length > 0;
+    if (!this.#isTurnScheduled) return;
+    this.#clock.nextTurn(this.#turn);
+    // Items do most of their work in microtasks, which have run by the time of the next callback.
+    if (this.#mayRest) this.#clock.nextTurn(this.#restIfSlow);
+  };
+
+  readonly #restIfSlow = (): void => {
+    const nowMs = this.#clock.monotonic();
+    if (nowMs - this.#turnBeganMs >= SLOW_ITEM_MS) this.#restEndMs = nowMs + REST_MS;
+  };
 }
