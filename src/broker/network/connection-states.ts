@@ -23,8 +23,8 @@ export type ReadingState =
   /** All received requests have been dispatched, and the connection is reading from its socket. */
   | 'reading'
   /**
-   * No new request can be dispatched until an in-flight request completes, the client reads its pending responses, or
-   * throttling ends.
+   * Reading is paused. No new request can be dispatched until an in-flight request completes, the client reads its
+   * pending responses, or throttling ends.
    */
   | 'blocked'
   /** Requests are waiting for the connection's next time slice on the event loop. */

@@ -179,6 +179,14 @@ export class RequestReader implements Receiver, MemoryWaiter {
   }
 
   /**
+   * Called while a request holds back the next one. Reading continues until further data arrives, because a paused socket
+   * does not report a reset, and the broker would go on working for a client that has gone.
+   */
+  pauseAtNextRequest(): void {
+    this.#become(this.hasMore || this.#memory.isFull(this.#client) ? 'blocked' : 'reading');
+  }
+
+  /**
    * Called once all fully received requests have been dispatched. Resumes reading from the socket, or waits if no
    * request memory is available.
    */

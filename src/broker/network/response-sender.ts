@@ -56,6 +56,10 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   get isIdle(): boolean {
     return this.#requestCount === 0;
   }
+  /** Whether a request holds back the next one. */
+  get isHeld(): boolean {
+    return this.#queue.isHeld;
+  }
   /** The error of a failed request, available once all earlier requests have completed. */
   get failure(): { readonly error: unknown } | null {
     return this.#queue.failure;

@@ -149,13 +149,14 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       this.#failed(failure.error);
     } else if (next === 'yielding') {
       this.#yield();
+    } else if (this.#state !== 'open') {
+      this.#reader.pause('blocked');
+      if (next === 'reading' && this.#sender.isIdle) this.#end();
     } else if (next === 'blocked') {
-      this.#reader.pause('blocked');
-    } else if (this.#state === 'open') {
-      this.#reader.resume();
+      if (this.#sender.isHeld) this.#reader.pauseAtNextRequest();
+      else this.#reader.pause('blocked');
     } else {
-      this.#reader.pause('blocked');
-      if (this.#sender.isIdle) this.#end();
+      this.#reader.resume();
     }
   }
 

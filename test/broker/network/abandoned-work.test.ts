@@ -59,6 +59,25 @@ test('a running request does not keep the incomplete request of its closed conne
   expect(nextRead.buffer.byteLength).toBe(0);
 });
 
+test('a request that holds back the next one is discarded when its connection is reset', async () => {
+  const events: string[] = [];
+  let finish = (): void => {};
+  const { port } = await startServer((_frame, _connection, turn) => {
+    events.push('started');
+    turn.holdNext();
+    return new Promise((resolve) => {
+      finish = () => resolve(null);
+      turn.onDiscarded(() => events.push('discarded'));
+    });
+  });
+  onTestFinished(() => finish());
+  const socket = connect(port, '127.0.0.1');
+  socket.write(framed('large'));
+  await vi.waitUntil(() => events.length > 0);
+  socket.resetAndDestroy();
+  await vi.waitUntil(() => events.includes('discarded'));
+});
+
 test('a deferred Produce request leaves the backlog when it is discarded, and the others start in order', async () => {
   const backlog = new ProduceBacklog(new Scheduler(new SystemClock()));
   while (!backlog.isCongested) backlog.add('a');
