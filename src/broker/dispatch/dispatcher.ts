@@ -10,12 +10,13 @@ import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import { NameCache } from '../../../protocol/wire/name-cache.ts';
 import { MAX_ELEMENTS, Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
+import { Lines } from '../../common/async/lines.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import { contextWithin, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
-import { isForwardable } from '../handlers/table.ts';
+import { isForController, isForwardable } from '../handlers/table.ts';
 import { ASSURED_ELEMENTS, DecodedMemory } from './decoded-memory.ts';
 import { SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
@@ -91,6 +92,11 @@ export class Dispatcher<Context extends ServingContext> {
   readonly #principalOf: PrincipalOf;
   readonly #watchers: Watchers<Context> | undefined;
   readonly #decoded = new DecodedMemory();
+  /**
+   * A client's large requests for the controller run one at a time. The controller gains nothing from more, and their
+   * decoded responses are not charged: CreateTopics returns dozens of configs for each topic.
+   */
+  readonly #forController = new Lines();
 
   constructor(
     handlers: readonly HandlerOf<Context>[],
@@ -133,7 +139,10 @@ export class Dispatcher<Context extends ServingContext> {
     failure ??= this.#limitError(body);
     if (request === undefined) {
       turn.holdNext();
-      return this.#serveLarge(served, header, frame, start, connection, turn, failure);
+      const discarded = discardSignalOf(turn);
+      const serve = () => this.#serveLarge(served, header, frame, start, connection, turn, discarded, failure);
+      if (!isForController(handler)) return serve();
+      return this.#forController.run(clientOf(connection, this.#principalOf), discarded, serve);
     }
     const response = this.#serve(served, header, request, 0, frame, connection, turn, failure);
     const movesRecords = apiKey === produceRequest.apiKey || apiKey === fetchRequest.apiKey;
@@ -214,11 +223,11 @@ export class Dispatcher<Context extends ServingContext> {
     start: number,
     connection: Connection,
     turn: ResponseTurn,
+    discarded: AbortSignal,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
     const client = clientOf(connection, this.#principalOf);
     const isFetch = header.apiKey === fetchRequest.apiKey;
-    const discarded = discardSignalOf(turn);
     for (let allowed = ASSURED_ELEMENTS; ; ) {
       // Otherwise a client that is not reading its responses could pile up huge ones.
       if (allowed > ASSURED_ELEMENTS) await turn.comes();

@@ -3,6 +3,7 @@ import { encodeRequest } from '../../../protocol/frames.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
 import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
 import type { ServingContext } from '../../../src/broker/handlers/context.ts';
@@ -15,10 +16,11 @@ import { ANONYMOUS } from '../../../src/common/security/principal.ts';
 /** A dispatcher whose requests are parked until `finish` is called. It does all its work in microtasks. */
 function parking() {
   const parked: { readonly name: string; readonly finish: () => void }[] = [];
-  const handlers = [PRODUCE, FETCH, API_VERSIONS].map((api) => ({
+  const handlers = [PRODUCE, FETCH, API_VERSIONS, CREATE_TOPICS].map((api) => ({
     request: api[0],
     response: api[1],
     access: 'byHandler',
+    forwarding: api === CREATE_TOPICS ? 'always' : undefined,
     pieces: [{ entries: ['none'], responses: ['none'] }],
     handle: (_: object, { clientId }: { clientId: string }) =>
       new Promise((resolve) => parked.push({ name: clientId, finish: () => resolve({}) })),
@@ -31,7 +33,7 @@ function parking() {
   let holds = 0;
   const send = (
     clientHost: string,
-    api: 'produce' | 'fetch' | 'other',
+    api: 'produce' | 'fetch' | 'create' | 'other',
     elements: number,
     connection = new LocalConnection({ clientHost } as LocalClientIdentity),
   ) => {
@@ -40,6 +42,7 @@ function parking() {
     const frame = {
       fetch: () => encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) }),
       produce: () => encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) }),
+      create: () => encodeRequest(CREATE_TOPICS[0], { ...header, apiVersion: 7 }, { topics: Array(elements).fill({}) }),
       other: () => encodeRequest(API_VERSIONS[0], { ...header, apiVersion: 0 }, {}),
     }[api]();
     return dispatcher.dispatch(frame, connection, turn);
@@ -62,6 +65,16 @@ test("a client's large requests wait to be decoded, but its fetches and other cl
   expect(await names()).toHaveLength(4);
   for (const { finish } of parked) finish();
   await Promise.all(responses);
+});
+
+test("a client's large requests for the controller run one at a time, and do not hold back its others", async () => {
+  const { send, names, parked } = parking();
+  for (let i = 0; i < 3; i++) void send('10.0.0.1', 'create', 3000);
+  void send('10.0.0.1', 'produce', 3000);
+  void send('10.0.0.2', 'create', 3000);
+  expect((await names()).sort()).toEqual(['10.0.0.1 create', '10.0.0.1 produce', '10.0.0.2 create']);
+  for (const { finish } of parked.splice(0)) finish();
+  expect(await names()).toEqual(['10.0.0.1 create']);
 });
 
 test("a parked huge request does not block another client's", async () => {
