@@ -22,6 +22,7 @@ import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { noRoomError, WAITING_BYTES } from '../log/appends/prepare.ts';
 import type { Isolation } from '../log/log.ts';
 import { MAX_SEARCHES, type Searcher, type Tier } from '../log/time-searches.ts';
@@ -66,14 +67,16 @@ export const listOffsets = handler({
 
   async handle(request, context, broker) {
     const isolation = isolationOf(request);
-    const duplicates = duplicatePartitions(request.topics);
+    const counts = countPartitions(request.topics);
     const searches: Search[] = [];
     const pending: Promise<unknown>[] = [];
     const begin = (topic: string, { partitionIndex, currentLeaderEpoch, timestamp }: PartitionRequest) => {
       const response: PartitionResponse = { partitionIndex };
       try {
-        const where = partitionName({ topic, partition: partitionIndex });
-        if (duplicates.has(where)) throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
+        if (counts.get(topic)!.get(partitionIndex)! > 1) {
+          const where = partitionName({ topic, partition: partitionIndex });
+          throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
+        }
         checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
         const partition = broker.replicas.get({ topic, partition: partitionIndex });
         partition.checkLeader(currentLeaderEpoch);
@@ -201,19 +204,14 @@ function onePerPartition<P extends { readonly partitionIndex: number }>(partitio
   return [...new Map(partitions.map((partition) => [partition.partitionIndex, partition])).values()];
 }
 
-function duplicatePartitions(
-  topics: readonly { readonly name: string; readonly partitions: readonly { readonly partitionIndex: number }[] }[],
-): ReadonlySet<string> {
-  const seen = new Set<string>();
-  const duplicated = new Set<string>();
+/** How often each partition is listed, by topic. A key per partition would copy the topic name each time. */
+function countPartitions(topics: Decoded<typeof listOffsetsRequest>['topics']): Map<string, Map<number, number>> {
+  const byTopic = new Map<string, Map<number, number>>();
   for (const { name, partitions } of topics) {
-    for (const { partitionIndex } of partitions) {
-      const key = partitionName({ topic: name, partition: partitionIndex });
-      if (seen.has(key)) duplicated.add(key);
-      seen.add(key);
-    }
+    const counts = getOrInsert(byTopic, name, () => new Map<number, number>());
+    for (const { partitionIndex } of partitions) counts.set(partitionIndex, (counts.get(partitionIndex) ?? 0) + 1);
   }
-  return duplicated;
+  return byTopic;
 }
 
 /** Returns the isolation level for the request. Followers can see everything up to the log end offset. */

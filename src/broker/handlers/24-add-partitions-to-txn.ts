@@ -11,7 +11,6 @@ import {
   type addPartitionsToTxnRequest,
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
 import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
 import { checkTransactionalIdAccess, mayActAsNode, mayDoToTopic } from './access/access.ts';
@@ -69,20 +68,13 @@ async function response(
   broker: BrokerContext,
 ) {
   const { apiVersion } = context;
-  const rejections = new Map<string, ErrorName>();
   const partitions = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );
-  for (const { topic, partition } of partitions) {
-    const rejection = rejectionOf(topic, partition, context, broker);
-    if (rejection !== undefined) rejections.set(partitionName({ topic, partition }), rejection);
-  }
-  if (rejections.size > 0) {
-    return results(
-      topics,
-      apiVersion,
-      (topic, partition) => rejections.get(partitionName({ topic, partition })) ?? 'OPERATION_NOT_ATTEMPTED',
-    );
+  const rejections = partitions.map(({ topic, partition }) => rejectionOf(topic, partition, context, broker));
+  if (rejections.some((rejection) => rejection !== undefined)) {
+    const errors = rejections.values();
+    return results(topics, apiVersion, () => errors.next().value ?? 'OPERATION_NOT_ATTEMPTED');
   }
   const request: PartitionsRequest = { ...producer, partitions };
   if (verifyOnly) {
@@ -122,16 +114,12 @@ function rejectionOf(
   return exists ? undefined : 'UNKNOWN_TOPIC_OR_PARTITION';
 }
 
-function results(topics: Topics, apiVersion: number, errorOf: (topic: string, partition: number) => ErrorName) {
+function results(topics: Topics, apiVersion: number, nextError: () => ErrorName) {
   return topics.map(({ name, partitions }) => ({
     name,
     resultsByPartition: partitions.map((partitionIndex) => ({
       partitionIndex,
-      partitionErrorCode: fencingErrorCode(
-        errorOf(name, partitionIndex),
-        apiVersion,
-        FIRST_VERSION_WITH_PRODUCER_FENCED,
-      ),
+      partitionErrorCode: fencingErrorCode(nextError(), apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED),
     })),
   }));
 }

@@ -26,25 +26,25 @@ export async function respondForPartitions<P extends { readonly partitionIndex: 
 ) {
   const { topicsById, topicsByName } = broker.image();
   const known: KnownPartition<P>[] = [];
-  const rejections = topics.map(({ name, topicId = '', partitions }) => {
-    const found = byId ? topicsById.get(topicId) : topicsByName.get(name);
+  const pending: { errorCode: number }[] = [];
+  // Build the response before waiting, because one write can end the waits of many large requests in the same turn.
+  const responses = topics.map(({ name, topicId, partitions }) => {
+    const found = byId ? topicsById.get(topicId ?? '') : topicsByName.get(name);
     const rejection = rejectionOf(found?.name ?? name, byId && found === undefined, context, broker);
-    return partitions.map((requested): ErrorName | null => {
-      if (rejection !== null) return rejection;
-      if (!found?.partitions.has(requested.partitionIndex)) return 'UNKNOWN_TOPIC_OR_PARTITION';
-      known.push({ topic: found.name, topicId: found.id, requested });
-      return null;
-    });
+    const errorCode: number = ErrorCode[rejection ?? 'UNKNOWN_TOPIC_OR_PARTITION'];
+    const respond = (requested: P) => {
+      const response = { partitionIndex: requested.partitionIndex, errorCode };
+      if (rejection === null && found?.partitions.has(requested.partitionIndex)) {
+        known.push({ topic: found.name, topicId: found.id, requested });
+        pending.push(response);
+      }
+      return response;
+    };
+    return { name, topicId, partitions: partitions.map(respond) };
   });
-  const responses = (await handle(known)).values();
-  return topics.map(({ name, topicId, partitions }, t) => ({
-    name,
-    topicId,
-    partitions: partitions.map(({ partitionIndex }, p) => ({
-      partitionIndex,
-      errorCode: ErrorCode[rejections[t]![p] ?? responses.next().value!],
-    })),
-  }));
+  const errors = await handle(known);
+  for (const [at, response] of pending.entries()) response.errorCode = ErrorCode[errors[at]!];
+  return responses;
 }
 
 function rejectionOf(
