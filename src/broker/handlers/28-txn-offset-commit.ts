@@ -27,6 +27,7 @@ const NEW_ERRORS: ReadonlySet<ErrorName> = new Set(['GROUP_ID_NOT_FOUND', 'STALE
 export const txnOffsetCommit = handler({
   api: TXN_OFFSET_COMMIT,
   access: 'byHandler',
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     const { transactionalId, producerId, producerEpoch, groupId, memberId, groupInstanceId } = request;

@@ -116,6 +116,22 @@ describe('TxnOffsetCommit', () => {
     expect(await commit(producer, 6)).toBe('UNKNOWN_TOPIC_ID');
   });
 
+  it('writes the offsets of a very large request in pieces', async () => {
+    const producer = await newProducer();
+    const partitions = Array.from({ length: 2500 }, (_, committedOffset) => ({
+      ...{ partitionIndex: 0, committedOffset },
+      // Together they exceed the size of one batch.
+      committedMetadata: 'm'.repeat(500),
+    }));
+    const { topics } = await client.request(api.txnOffsetCommit, ADDS_GROUP, {
+      ...{ transactionalId: 'tx', groupId: 'billing', ...producer },
+      topics: [{ name: 'orders', partitions }],
+    });
+    expect(topics[0]!.partitions.filter(({ errorCode }) => errorCode === ErrorCode.NONE)).toHaveLength(2500);
+    await end(producer, 5);
+    expect(await committed()).toBe(2499);
+  });
+
   it('version 6 looks up topics by ID only', async () => {
     const producer = await newProducer();
     const commitAt = (id: string, partitionIndex: number) =>
