@@ -30,6 +30,48 @@ it('a member cannot offer more than 100 protocols', async () => {
   expect([await join(100), await join(101)]).toEqual(['MEMBER_ID_REQUIRED', 'INCONSISTENT_GROUP_PROTOCOL']);
 });
 
+it('a join does not visit the protocols of the other members', async () => {
+  const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+  let visits = 0;
+  const protocol = {
+    metadata: subscription('orders'),
+    get name() {
+      visits++;
+      return 'range';
+    },
+  };
+  const request = { ...identity, ...timeouts, groupId: GROUP, memberId: '', protocols: [protocol], reason: '' };
+  const visitsOfJoin = () => {
+    visits = 0;
+    void fixture.coordinator.join({ ...request, requiresKnownMemberId: false, maySkipAssignment: true });
+    return visits;
+  };
+  const counts = Array.from({ length: 100 }, visitsOfJoin);
+  expect(counts[9]).toBeGreaterThan(0);
+  expect(counts[99]).toBe(counts[9]);
+});
+
+it('the protocols that a group accepts follow its members as they join, rejoin and leave', async () => {
+  const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+  const offering = (names: string) => Object.fromEntries([...names].map((name) => [name, subscription()]));
+  const accepted = async () => {
+    let names = '';
+    for (const name of 'abc') {
+      if ((await fixture.join({ protocols: offering(name) })).error === 'MEMBER_ID_REQUIRED') names += name;
+    }
+    return names;
+  };
+  void fixture.join({ protocols: offering('abc'), requiresKnownMemberId: false });
+  expect(await accepted()).toBe('abc');
+  const { memberId } = await fixture.join({ protocols: offering('ab') });
+  void fixture.join({ memberId, protocols: offering('ab') });
+  expect(await accepted()).toBe('ab');
+  void fixture.join({ memberId, protocols: offering('bc') });
+  expect(await accepted()).toBe('bc');
+  await fixture.leave({ memberId });
+  expect(await accepted()).toBe('abc');
+});
+
 it.each([
   ['do not exist', { range: listOf('a', 30_000) }],
   ['too large', { range: subscription('orders'), other: Buffer.alloc(5_000_000) }],

@@ -4,9 +4,9 @@
  */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { Charge } from '../../runtime/state-budget.ts';
+import type { Charge, StateLedger } from '../../runtime/state-budget.ts';
 import type { MemberProtocol } from '../requests.ts';
-import { type ClassicMember, EMPTY_ASSIGNMENT } from './member.ts';
+import { type ClassicMember, EMPTY_ASSIGNMENT, type Join } from './member.ts';
 import { CONSUMER_PROTOCOL_TYPE, commonProtocols, electProtocol, subscribedTopics } from './protocols.ts';
 import { type ClassicState, VALID_PREDECESSORS } from './states.ts';
 
@@ -45,6 +45,11 @@ export class ClassicGroup {
   newMemberAdded = false;
   readonly #members = new Map<string, ClassicMember>();
   readonly #staticMembers = new Map<string, string>();
+  /**
+   * The protocols that all members support, or undefined if they must be recomputed. They are cached because all members
+   * join at the same time, and each join would otherwise visit all the others.
+   */
+  #commonProtocols: Set<string> | undefined;
   /** Member IDs that have been issued to clients but not yet used in a JoinGroup request. */
   readonly pendingJoin = new Set<string>();
   /** Members that have not sent SyncGroup in this generation. */
@@ -149,12 +154,22 @@ export class ClassicGroup {
       this.#staticMembers.set(groupInstanceId, memberId);
     }
     this.#members.set(memberId, member);
+    for (const name of this.#commonProtocols ?? []) if (!member.supports(name)) this.#commonProtocols?.delete(name);
+  }
+
+  /** Updates a member of this group from a new JoinGroup request. */
+  update(member: ClassicMember, join: Join, ledger: StateLedger): void {
+    const { protocols } = member;
+    const hasSameNames =
+      protocols.length === join.protocols.length && protocols.every(({ name }, i) => name === join.protocols[i]!.name);
+    if (!hasSameNames) this.#commonProtocols = undefined;
+    member.update(join, ledger);
   }
 
   /** Removes a member or a pending member ID. If it was the leader, another member becomes leader. */
   remove(memberId: string): void {
     const member = this.#members.get(memberId);
-    this.#members.delete(memberId);
+    if (this.#members.delete(memberId)) this.#commonProtocols = undefined;
     member?.charge?.release();
     if (member?.groupInstanceId != null) this.#staticMembers.delete(member.groupInstanceId);
     if (this.leaderId === memberId) this.leaderId = this.#members.keys().next().value ?? null;
@@ -201,8 +216,9 @@ export class ClassicGroup {
   accepts(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.#state === 'EMPTY') return protocolType !== '' && protocols.length > 0;
     if (this.protocolType !== protocolType) return false;
-    const common = commonProtocols(this.members());
-    return protocols.some(({ name }) => common.has(name) || this.size === 0);
+    if (this.size === 0) return protocols.length > 0;
+    this.#commonProtocols ??= commonProtocols(this.members());
+    return protocols.some(({ name }) => this.#commonProtocols?.has(name));
   }
 
   electProtocol(): string | null {

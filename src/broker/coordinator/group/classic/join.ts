@@ -89,7 +89,8 @@ function hasCapacityFor({ config }: ClassicGroups, group: ClassicGroup, memberId
     case 'DEAD':
       return true;
     case 'PREPARING_REBALANCE':
-      return member?.awaitingJoin != null || group.numAwaitingJoin < config.maxSize;
+      // The size is checked first, because counting visits every member.
+      return group.size < config.maxSize || member?.awaitingJoin != null || group.numAwaitingJoin < config.maxSize;
     case 'COMPLETING_REBALANCE':
     case 'STABLE':
       return member !== undefined || group.size < config.maxSize;
@@ -164,7 +165,7 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
 }
 
 function rejoin(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember, join: Join): GroupDecision {
-  member.update(join, groups.ledger);
+  group.update(member, join, groups.ledger);
   return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoined; client reason: ${join.reason}`);
 }
 
@@ -196,7 +197,7 @@ function joinAsKnownInstance(
   const member = new ClassicMember({ ...old, memberId: newMemberId });
   group.replaceStatic(oldMemberId, member);
   groups.timers.cancel(sessionTimer(group.groupId, oldMemberId));
-  member.update(join, groups.ledger);
+  group.update(member, join, groups.ledger);
   restartSession(groups, group, member);
 
   if (group.isIn('COMPLETING_REBALANCE')) {

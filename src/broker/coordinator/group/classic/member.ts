@@ -82,6 +82,10 @@ export class ClassicMember {
     return this.protocols.find(({ name }) => name === protocolName)?.metadata ?? EMPTY_ASSIGNMENT;
   }
 
+  supports(protocolName: string): boolean {
+    return this.protocols.some(({ name }) => name === protocolName);
+  }
+
   offersSame(protocols: readonly MemberProtocol[]): boolean {
     return (
       protocols.length === this.protocols.length &&

@@ -7,11 +7,11 @@ import type { ClassicMember } from './member.ts';
 /** The protocol type used by ordinary consumers. The broker can decode the member metadata of groups of this type. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
-/** Every join visits the protocols of all members. Real clients offer a few. */
+/** A join can visit the protocols of all members. Real clients offer a few. */
 export const MAX_PROTOCOLS = 100;
 
-export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
-  // For each protocol of the first member, how many members in a row support it. This runs on every join, so it must not
+export function commonProtocols(members: readonly ClassicMember[]): Set<string> {
+  // For each protocol of the first member, how many members in a row support it. This can run on every join, so it must not
   // allocate anything per member.
   const counts = new Map(members[0]?.protocols.map(({ name }) => [name, 0]));
   members.forEach(({ protocols }, before) => {
