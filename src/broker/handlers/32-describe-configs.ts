@@ -10,6 +10,7 @@ import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.t
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { describeResources } from './shared/described-resources.ts';
+import { mappedOnDemand } from './shared/mapped-on-demand.ts';
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(ConfigResourceType));
 
@@ -41,7 +42,7 @@ export const describeConfigs = handler({
 
   failed(request, { errorCode, message }) {
     return {
-      results: request.resources.map(({ resourceType, resourceName }) => ({
+      results: mappedOnDemand(request.resources, ({ resourceType, resourceName }) => ({
         errorCode,
         errorMessage: message,
         resourceType,

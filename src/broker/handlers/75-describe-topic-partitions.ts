@@ -7,11 +7,13 @@ import {
   type describeTopicPartitionsResponse,
 } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
+import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
 import { isReplicaOffline, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { topicOperations } from './access/authorized-operations.ts';
 import { handler } from './handler.ts';
+import { mappedOnDemand } from './shared/mapped-on-demand.ts';
 
 type TopicResponse = NonNullable<Encodable<typeof describeTopicPartitionsResponse>['topics']>[number];
 
@@ -22,15 +24,18 @@ export const describeTopicPartitions = handler({
   async handle({ topics, cursor, responsePartitionLimit }, context, broker) {
     const image = broker.image();
     const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
+    const slices = broker.scheduler.slices().begin();
     const all =
-      topics.length === 0
-        ? [...image.topicsByName.keys()].filter(mayDescribe)
-        : [...new Set(topics.map(({ name }) => name))];
-    const names = all.sort().filter((name) => cursor === null || name >= cursor.topicName);
+      topics.length === 0 ? [...image.topicsByName.keys()].filter(mayDescribe) : topics.map(({ name }) => name);
+    // Unlike `Array.sort`, insertion into a sorted map can pause.
+    const names = new OrderedMap<string, string>((a, b) => (a < b ? -1 : Number(a !== b)));
+    for (const name of all) {
+      if (slices.isOver) await slices.pause();
+      if (cursor === null || name >= cursor.topicName) names.set(name, name);
+    }
     let remaining = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
     const responses: TopicResponse[] = [];
-    const slices = broker.scheduler.slices().begin();
-    for (const name of names) {
+    for (const name of names.values()) {
       if (slices.isOver) await slices.pause();
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
       if (remaining === 0) return { topics: responses, nextCursor: { topicName: name, partitionIndex: first } };
@@ -65,7 +70,7 @@ export const describeTopicPartitions = handler({
     return { topics: responses, nextCursor: null };
   },
 
-  failed: ({ topics }, { errorCode }) => ({ topics: topics.map(({ name }) => ({ name, errorCode })) }),
+  failed: ({ topics }, { errorCode }) => ({ topics: mappedOnDemand(topics, ({ name }) => ({ name, errorCode })) }),
 });
 
 function describe(registration: PartitionRegistration, image: MetadataImage) {

@@ -1,19 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
 import { DESCRIBE_TRANSACTIONS } from '../../../protocol/schema/65-describe-transactions.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../protocol/schema/69-consumer-group-describe.ts';
+import { DESCRIBE_TOPIC_PARTITIONS } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import { SHARE_GROUP_DESCRIBE } from '../../../protocol/schema/77-share-group-describe.ts';
 import { STREAMS_GROUP_DESCRIBE } from '../../../protocol/schema/89-streams-group-describe.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { handleLarge } from '../../../src/broker/dispatch/large-requests.ts';
 import { offsetFetch } from '../../../src/broker/handlers/09-offset-fetch.ts';
+import { describeConfigs } from '../../../src/broker/handlers/32-describe-configs.ts';
+import { describeTopicPartitions } from '../../../src/broker/handlers/75-describe-topic-partitions.ts';
 import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
 import type { Handler } from '../../../src/broker/handlers/handler.ts';
 import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
+import { emptyImage } from '../../../src/broker/metadata/image/image.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import * as api from '../../support/apis.ts';
@@ -175,6 +179,48 @@ describe('a request with thousands of entries', () => {
     const created = await client.request(api.createTopics, 7, { topics });
     expect(new Set(created.topics.map(({ errorCode }) => errorCode))).toEqual(new Set([ErrorCode.POLICY_VIOLATION]));
     expect((await client.request(api.metadata, 12, { topics: null })).topics).toEqual([]);
+  });
+});
+
+describe('a large request that cannot be split', () => {
+  it('is refused with an error for each entry', async () => {
+    const client = await (await startTestBroker()).connect();
+    const names = Array.from({ length: 100_001 }, (_, i) => `t${i}`);
+    const { topics } = await client.request(DESCRIBE_TOPIC_PARTITIONS, 0, { topics: names.map((name) => ({ name })) });
+    expect(topics.map(({ name }) => name).join()).toBe(names.join());
+    expect(new Set(topics.map(({ errorCode }) => errorCode))).toEqual(new Set([ErrorCode.POLICY_VIOLATION]));
+  });
+
+  it.each<[string, Handler, string, string]>([
+    ['DescribeConfigs', describeConfigs, 'resources', 'resourceName'],
+    ['DescribeTopicPartitions', describeTopicPartitions, 'topics', 'name'],
+  ])('does not have its refusal built in one step: %s', (_, handler, field, nameField) => {
+    let reads = 0;
+    const entry = Object.defineProperty({}, nameField, { get: () => `t${reads++}` });
+    const error = new KafkaError('POLICY_VIOLATION', 'too large');
+    const response = handler.failed({ [field]: numbers.map(() => entry) }, error, {} as RequestContext);
+    expect(reads).toBe(0);
+    const [entries] = Object.values(response).map((value) => [...Object(value)]);
+    expect(entries).toHaveLength(numbers.length);
+    expect(entries![7]).toMatchObject({ [nameField]: 't7', errorCode: ErrorCode.POLICY_VIOLATION });
+  });
+
+  it('has its topic names sorted in time slices', async () => {
+    const events: string[] = [];
+    const slices = { isOver: true, begin: () => slices, pause: async () => events.push('pause') };
+    const broker = {
+      ...{ authorizer: null, image: () => emptyImage('cluster'), config: { maxRequestPartitionSizeLimit: 10 } },
+      scheduler: { slices: () => slices },
+      topics: { isValidName: () => events.push('describe') },
+    };
+    const topics = [...'dbcad'].map((name) => ({ name }));
+    const response = await describeTopicPartitions.handle(
+      { topics, cursor: { topicName: 'b', partitionIndex: 0 }, responsePartitionLimit: 10 },
+      {} as RequestContext,
+      broker as unknown as BrokerContext,
+    );
+    expect(response?.topics?.map(({ name }) => name)).toEqual(['b', 'c', 'd']);
+    expect(events.indexOf('describe')).toBeGreaterThanOrEqual(topics.length);
   });
 });
 
