@@ -1,12 +1,15 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
+import { Duplex } from 'node:stream';
 import { connect, createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { elements } from '../../../src/common/platform/der.ts';
 import { HandshakeScreen } from '../../../src/common/platform/network/handshake-screen.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
+import { screenClients } from '../../../src/common/platform/network/screen-clients.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
+import { nextTurn } from '../../../src/common/platform/real-time.ts';
 import { authority } from '../../support/certificates.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
@@ -22,10 +25,10 @@ const extension = (oid: string, ...entries: Buffer[]): Buffer =>
   der(0xa3, der(0x30, der(0x30, hex(`0603${oid}`), der(0x04, der(0x30, ...entries)))));
 
 /** A copy of the CA's certificate in which some signed fields are replaced. */
-function altered(changes: { issuer?: Buffer; key?: Buffer; extensions?: Buffer }): string {
+function altered(changes: { key?: Buffer; extensions?: Buffer }): string {
   const partsOf = (bytes: Buffer) => elements(elements(bytes)[0]!.value).map(({ whole }) => whole);
   const [signed, ...signature] = partsOf(new X509Certificate(ca.cert).raw);
-  const byPosition: Record<number, Buffer | undefined> = { 3: changes.issuer, 6: changes.key, 7: changes.extensions };
+  const byPosition: Record<number, Buffer | undefined> = { 6: changes.key, 7: changes.extensions };
   const fields = partsOf(signed!).map((field, at) => byPosition[at] ?? field);
   return new X509Certificate(der(0x30, der(0x30, ...fields), ...signature)).toString();
 }
@@ -36,11 +39,10 @@ function withExplicitCurve(): string {
   return altered({ key: publicKey.export({ type: 'spki', format: 'der' }) });
 }
 
-const withDistributionPoints = (issuerParts: number, points: number): string =>
-  altered({
-    issuer: der(0x30, hex('310a300806035504030c0161'.repeat(issuerParts))),
-    extensions: extension('551d1f', hex('3004a002a100'.repeat(points))),
-  });
+const withDistributionPoints = (...points: string[]): string =>
+  altered({ extensions: extension('551d1f', ...points.map(hex)) });
+/** A distribution point with the full name `a`, which is a URI. */
+const FULL_NAME = '3007a005a003860161';
 const withConstraints = (count: number): string =>
   altered({ extensions: extension('551d1e', der(0xa1, hex('3003820161'.repeat(count)))) });
 
@@ -88,9 +90,10 @@ describe.each([
       ['11 certificates', ca.cert.repeat(10), 'more than 10 certificates'],
       ['an enormous chain', large.repeat(2), 'more than 32768 bytes'],
       ['explicit curve parameters', large + withExplicitCurve(), 'explicit curve parameters'],
-      ['many distribution points', withDistributionPoints(20, 500), 'served'],
-      ['distribution points with a long issuer', withDistributionPoints(200, 500), 'too many CRL distribution points'],
-      ['the same in several certificates', withDistributionPoints(50, 500).repeat(4), 'too many CRL distribution'],
+      ['many distribution points', withDistributionPoints(FULL_NAME.repeat(500)), 'served'],
+      ['a relative distribution point', withDistributionPoints(FULL_NAME, '3004a002a100'), 'relative CRL'],
+      ['the same with a primitive tag', withDistributionPoints('3004a0028100'), 'relative CRL'],
+      ['an extension in pieces', altered({ extensions: hex('a30f300d300b0603551d1f240404023000') }), 'encoded as BER'],
       ['many name constraints', withConstraints(1000), 'served'],
       ['name constraints with many names', large + withConstraints(1000), 'too many names'],
       ['extensions of indefinite length', altered({ extensions: hex('a38030000000') }), 'encoded as BER'],
@@ -140,4 +143,24 @@ test('nothing that the screen cannot read reaches OpenSSL', () => {
   expect(() => pass('160303000419000000')).toThrow('compressed');
   expect(() => pass('1603030000'.repeat(257))).toThrow('more than 256 records');
   expect(pass('802e0103031603030000')).toEqual([hex('802e010303')]);
+});
+
+test('the handshakes of clients take turns, one in each event loop turn', async () => {
+  const hello = await new Promise<Buffer>((write) => connect({ socket: new Duplex({ read: () => {}, write }) }));
+  const server = createTlsServer({ ...own, requestCert: true });
+  screenClients(server, new SimulatedClock());
+  let responses = 0;
+  for (let i = 0; i < 20; i++) {
+    // Only the first write of each connection is counted, because it never completes.
+    const client = new Duplex({ read: () => {}, write: () => void responses++ });
+    onTestFinished(() => void client.destroy());
+    server.emit('connection', client);
+    client.push(hello);
+  }
+  const steps: number[] = [];
+  for (let before = 0; before < 20; before = responses) {
+    await nextTurn();
+    steps.push(responses - before);
+  }
+  expect(Math.max(...steps)).toBe(1);
 });

@@ -4,7 +4,7 @@
  */
 import { type CipherCCMTypes, createDecipheriv, createHmac } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { certificateFields, elements, objectIdentifier } from '../der.ts';
+import { certificateFields, type Element, elements, objectIdentifier } from '../der.ts';
 
 /** Java's `jdk.tls.maxCertificateChainLength` and `jdk.tls.maxHandshakeMessageSize`. */
 const MAX_CERTIFICATES = 10;
@@ -13,10 +13,10 @@ const MAX_RECORDS = 256;
 /** The OIDs of the two field types. Explicit curve parameters need one, and even BER has no other encoding for it. */
 const FIELD_TYPES = ['2a8648ce3d0101', '2a8648ce3d0102'];
 const EXTENSION = { subjectAltName: '2.5.29.17', nameConstraints: '2.5.29.30', crlDistributionPoints: '2.5.29.31' };
-/** Limits on the product of two sizes in bytes, such as 256 bytes of issuer name by 16 KiB of distribution points. */
-const MAX_DISTRIBUTION_POINT_WORK = 2 ** 22;
+/** The limit on the bytes of a chain's names, multiplied by those of its name constraints. */
 const MAX_NAME_CONSTRAINT_WORK = 2 ** 24;
 
+const OCTET_STRING = 0x04;
 const HEADER_BYTES = 5;
 const RECORD = { changeCipherSpec: 20, handshake: 22, encrypted: 23 };
 const MESSAGE = { certificate: 11, finished: 20, compressedCertificate: 25 };
@@ -51,6 +51,10 @@ export class HandshakeScreen {
     if (label !== `${this.#peer}_HANDSHAKE_TRAFFIC_SECRET`) return;
     this.#keys = { secret: Buffer.from(secret, 'hex'), socket, sequence: 0 };
     this.#partialMessage = EMPTY;
+  }
+
+  get isFinished(): boolean {
+    return this.#state === 'finished';
   }
 
   onSecure(): void {
@@ -153,24 +157,32 @@ function checkChain(message: Buffer, isTls13: boolean): void {
 }
 
 /**
- * OpenSSL copies the issuer's name for each CRL distribution point, and compares each name with each name constraint.
- * It does both even if no trusted CA has signed the chain.
+ * OpenSSL copies the issuer's name for each relative CRL distribution point, and compares each name with each name
+ * constraint. It does both even if no trusted CA has signed the chain.
  */
 function checkQuadraticWork(chain: readonly Buffer[]): void {
-  let [distributionPointWork, nameBytes, constraintBytes] = [0, 0, 0];
-  for (const { issuer, subject, extensions } of chain.map(certificateFields)) {
+  let [nameBytes, constraintBytes] = [0, 0];
+  for (const { subject, extensions } of chain.map(certificateFields)) {
     nameBytes += subject.value.length;
     for (const { value } of extensions) {
-      const id = objectIdentifier(elements(value)[0]!.value);
-      if (id === EXTENSION.crlDistributionPoints) distributionPointWork += value.length * issuer.value.length;
+      const parts = elements(value);
+      const id = objectIdentifier(parts[0]!.value);
+      if (id === EXTENSION.crlDistributionPoints) checkDistributionPoints(parts.at(-1)!);
       if (id === EXTENSION.subjectAltName) nameBytes += value.length;
       if (id === EXTENSION.nameConstraints) constraintBytes += value.length;
     }
   }
-  if (distributionPointWork > MAX_DISTRIBUTION_POINT_WORK) {
-    throw new Error('the certificate chain has too many CRL distribution points for the length of its issuer names');
-  }
   if (nameBytes * constraintBytes > MAX_NAME_CONSTRAINT_WORK) {
     throw new Error('the certificate chain has too many names for the number of its name constraints');
   }
+}
+
+/** Refuses `nameRelativeToCRLIssuer`, which CAs should not use (RFC 5280, section 4.2.1.13). */
+function checkDistributionPoints({ tag, value }: Element): void {
+  if (tag !== OCTET_STRING) throw new Error('invalid DER: an extension is encoded as BER');
+  const children = (parent: Element): Element[] => elements(parent.value);
+  // OpenSSL ignores the "constructed" bit of some tags.
+  const isTagged = (number: number) => (element: Element) => (element.tag & ~0x20) === 0x80 + number;
+  const names = elements(value).flatMap(children).flatMap(children).filter(isTagged(0)).flatMap(children);
+  if (names.some(isTagged(1))) throw new Error('a certificate has a relative CRL distribution point; use a full name');
 }

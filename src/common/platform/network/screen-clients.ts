@@ -2,6 +2,8 @@
 import type { EventEmitter } from 'node:events';
 import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import { Scheduler } from '../../async/scheduler.ts';
+import type { Clock } from '../clock.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import type { Socket } from './network.ts';
 
@@ -11,7 +13,10 @@ const ENDPOINTS = ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] a
  * Screens the certificates of the server's future clients. A refusal is a `tlsClientError`. All bytes of these
  * connections pass through JavaScript, so use it only if the server requests certificates.
  */
-export function screenClients(server: EventEmitter): void {
+export function screenClients(server: EventEmitter, clock: Clock): void {
+  // Even a screened chain can take 0.1 s to verify, so handshakes take turns. They have a queue of their own, because
+  // strangers could otherwise hold up the large requests of authenticated clients.
+  const scheduler = new Scheduler(clock);
   // The server's constructor adds the first listener, which starts TLS.
   const startTls = server.listeners('connection')[0] as (wire: Duplex) => void;
   server.off('connection', startTls);
@@ -19,7 +24,7 @@ export function screenClients(server: EventEmitter): void {
   server.on('keylog', () => {});
   server.prependListener('connection', (tcp: Socket) => {
     const screen = new HandshakeScreen('CLIENT');
-    const wire = wireOf(tcp, screen);
+    const wire = wireOf(tcp, screen, scheduler);
     const endpoints = Object.fromEntries(ENDPOINTS.map((name) => [name, { value: tcp[name] }]));
     // Node does not link a TLS socket to its stream, so each connection reports to its own view of the server.
     const emit = (event: string, ...args: [...Buffer[], TLSSocket]): boolean => {
@@ -35,10 +40,11 @@ export function screenClients(server: EventEmitter): void {
   });
 }
 
-function wireOf(tcp: Socket, screen: HandshakeScreen): Duplex {
+function wireOf(tcp: Socket, screen: HandshakeScreen, scheduler: Scheduler): Duplex {
+  let isWaiting = false;
   const wire = new Duplex({
     allowHalfOpen: tcp.allowHalfOpen,
-    read: () => void tcp.resume(),
+    read: () => void (isWaiting || tcp.resume()),
     writev(chunks, done) {
       tcp.cork();
       for (const [at, { chunk }] of chunks.entries()) tcp.write(chunk, at === chunks.length - 1 ? done : undefined);
@@ -46,14 +52,24 @@ function wireOf(tcp: Socket, screen: HandshakeScreen): Duplex {
     },
     final: (done) => void tcp.end(done),
   });
-  tcp.on('data', (chunk: Buffer) => {
+  const forward = (chunk: Buffer): void => {
     try {
       for (const piece of screen.pass(chunk)) if (!wire.push(piece)) tcp.pause();
     } catch (refusal) {
       wire.destroy(refusal as Error);
     }
+  };
+  tcp.on('data', (chunk: Buffer) => {
+    if (screen.isFinished) return forward(chunk);
+    isWaiting = true;
+    tcp.pause();
+    scheduler.wait('long', () => {
+      isWaiting = false;
+      tcp.resume();
+      if (!wire.destroyed) forward(chunk);
+    });
   });
-  tcp.on('end', () => wire.push(null));
+  tcp.on('end', () => (isWaiting ? scheduler.wait('long', () => wire.push(null)) : wire.push(null)));
   tcp.on('error', (failure) => wire.destroy(failure));
   tcp.on('close', () => wire.destroy());
   return wire.on('close', () => tcp.destroy());

@@ -113,7 +113,7 @@ export class TlsFront {
    */
   #create(tls: ListenerTls): Server {
     const server = createServer(serverOptions(tls));
-    if (tls.clientAuth !== 'none') screenClients(server);
+    if (tls.clientAuth !== 'none') screenClients(server, this.#clock);
     server.on('secureConnection', (socket) => this.#secured(socket, tls));
     server.on('tlsClientError', (error, socket) => {
       const pending = this.#pending.get(keyOf(socket));

@@ -11,6 +11,7 @@ import { Mutex } from '../../../common/async/mutex.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { screenClients } from '../../../common/platform/network/screen-clients.ts';
 import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
@@ -25,6 +26,7 @@ const NAME = 'https';
 export interface HttpsOptions {
   readonly config: ServiceConfig;
   readonly broker: Pick<NodeFacade, 'settings' | 'onConfigs' | 'trackCertificate'>;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -69,7 +71,7 @@ export class Https {
    */
   watch(server: FastifyInstance['server']): void {
     if (this.#current.clientAuth === 'none') return;
-    screenClients(server);
+    screenClients(server, this.#options.clock);
     server.on('secureConnection', (socket: Secured) => {
       const certificate = socket.getPeerX509Certificate()?.raw;
       if (certificate === undefined) return;
