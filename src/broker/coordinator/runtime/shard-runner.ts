@@ -319,7 +319,10 @@ export class ShardRunner<S extends Shard<R>, R> {
     const registry = new SnapshotRegistry();
     const execute: TimerExecutor<R> = (name, operation, client) => this.#write(name, operation, client);
     const ledger = new StateLedger(budget, registry);
-    const timers = new ShardTimers<R>(clock, ledger, execute);
+    // Thousands of sessions can expire together, and each removal can take milliseconds.
+    const timers = new ShardTimers<R>(clock, ledger, (name, operation, client) =>
+      scheduler.resumed.call(client ?? '', () => execute(name, operation, client)),
+    );
     const background = new ShardBackground<R>(scheduler, logger, ledger, execute);
     const shard = buildShard({ partition, registry, ledger, timers, background, clock, image, logger });
     return { shard, registry, ledger, timers, background, pipeline: null, loadedOffset: 0, stopListening: () => {} };

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, records } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
@@ -409,6 +409,27 @@ describe('coordinator runtime', () => {
     await clock.advance(10);
     expect(timers.size).toBe(0);
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('COORDINATOR_NOT_AVAILABLE');
+  });
+
+  it('spreads slow timers that fire together over event loop turns', async () => {
+    const { runtime, clock, shards } = counters();
+    await runtime.elect(0, 0);
+    const due: (() => void)[] = [];
+    vi.spyOn(clock, 'after').mockImplementation((_delayMs, callback) => {
+      due.push(callback);
+      return { cancel: () => {} };
+    });
+    let fired = 0;
+    // Each operation takes 20 ms.
+    vi.spyOn(clock, 'monotonic').mockImplementation(() => 20 * fired);
+    const slow = () => {
+      fired++;
+      return { records: [], response: undefined };
+    };
+    for (const key of ['a', 'b', 'c']) shards[0]!.ports.timers.schedule(key, 10, slow);
+    for (const fire of due.splice(0)) fire();
+    expect(fired).toBe(1);
+    await expect.poll(() => fired).toBe(3);
   });
 
   it('writes the same batch headers as Kafka: CreateTime timestamps, no producer ID and sequence 0', async () => {
