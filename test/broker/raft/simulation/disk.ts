@@ -103,6 +103,7 @@ export class SimulatedDisk {
 export class SimulatedLog implements RaftLog {
   readonly #disk: SimulatedDisk;
   readonly #life: number;
+  #truncations = 0;
   highWatermark = 0;
 
   constructor(disk: SimulatedDisk) {
@@ -157,6 +158,7 @@ export class SimulatedLog implements RaftLog {
   }
 
   #change(change: Partial<LogContent>): void {
+    if (change.entries !== undefined) this.#truncations++;
     if (this.#life === this.#disk.life) this.#disk.writtenLog = { ...this.#content, ...change };
   }
 
@@ -224,13 +226,13 @@ export class SimulatedLog implements RaftLog {
   }
 
   async flush(): Promise<void> {
-    const { entries } = this.#content;
-    const count = entries.length;
+    const [endOffset, truncations] = [this.logEndOffset, this.#truncations];
     await this.#disk.wait(4);
     if (this.#disk.liesAboutFlushes || this.#life !== this.#disk.life) return;
-    const content = this.#content;
-    // A flush must not restore entries that were truncated or removed while it was running.
-    if (content.entries === entries) this.#disk.durableLog = { ...content, count };
+    // A flush does not make a later truncation durable. Deleting old segments in the meantime does not affect it.
+    if (this.#truncations !== truncations) return;
+    const count = this.#content.entries.findLastIndex(({ lastOffset }) => lastOffset < endOffset) + 1;
+    this.#disk.durableLog = { ...this.#content, count };
   }
 
   async close(): Promise<void> {}

@@ -39,6 +39,13 @@ describe('the quorum simulation', () => {
     expect(seen.voterChanges).toBeGreaterThan(length / 50);
   });
 
+  it.each([599041160, 599058939])(
+    'keeps what a leader flushes while it deletes old segments, in seed %i',
+    async (seed) => {
+      await expect(world(seed).run()).resolves.toBeUndefined();
+    },
+  );
+
   it('is deterministic for the same seed', async () => {
     const outcome = async () => {
       const quorum = world(7);
