@@ -78,6 +78,8 @@ export type ReceivingPorts = Pick<ClientPorts, 'memory' | 'receivingTurn'>;
 export interface ResponseGuard {
   /** See `ClientSocketOptions.onBuffered`. */
   buffered(bytes: number): boolean;
+  /** See `ConnectOptions.onHandshakeBytes`. */
+  handshakeBytes(bytes: number): void;
   /** Runs the CPU work of connecting and of TLS. */
   readonly pace: Pace;
   /** Hashes a SCRAM password off the event loop. */
@@ -178,6 +180,7 @@ export class BrokerConnection {
         memory,
         receivingTurn,
         onBuffered: guard?.buffered.bind(guard),
+        onHandshakeBytes: guard?.handshakeBytes.bind(guard),
         pace,
       });
     const socket = await (pace?.(connect) ?? connect());

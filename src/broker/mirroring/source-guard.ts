@@ -18,6 +18,8 @@ import type { MirrorPorts } from './ports.ts';
 const MIB = 1024 ** 2;
 /** For the responses that have not arrived completely, on all connections together. */
 const MAX_BUFFERED_BYTES = 80 * MIB;
+/** For the TLS handshakes of all open connections. OpenSSL keeps them decoded, which can take 50 times their size. */
+const MAX_HANDSHAKE_BYTES = 2 * MIB;
 /** How long `hasOverflowed` stays true. */
 const OVERFLOW_MS = 60_000;
 /** What all connections may read in one event loop turn, apart from one more chunk each. */
@@ -72,6 +74,7 @@ export class SourceGuard implements ResponseGuard {
   #pendingHashes = 0;
   #overflowedAtMs = Number.NEGATIVE_INFINITY;
   #bufferedBytes = 0;
+  #handshakeBytes = 0;
   #turnBytes = 0;
   #roundBytes = 0;
   #roundEntries = 0;
@@ -111,6 +114,13 @@ export class SourceGuard implements ResponseGuard {
   startRound(leaders: Iterable<number> = []): void {
     this.#roundLeaders = new Set(leaders);
     [this.#roundBytes, this.#roundEntries, this.#roundGroups, this.#failure] = [0, 0, 0, undefined];
+  }
+
+  handshakeBytes(bytes: number): void {
+    this.#handshakeBytes += bytes;
+    if (bytes > 0 && this.#handshakeBytes > MAX_HANDSHAKE_BYTES) {
+      this.#refuse(`more than ${MAX_HANDSHAKE_BYTES / MIB} MiB of TLS handshakes on its open connections`);
+    }
   }
 
   buffered(bytes: number): boolean {

@@ -43,6 +43,8 @@ export interface ClientSocketOptions {
   readonly onBuffered?: ((bytes: number) => boolean) | undefined;
   /** See `ConnectOptions.pace`. */
   readonly pace?: Pace | undefined;
+  /** See `ConnectOptions.onHandshakeBytes`. */
+  readonly onHandshakeBytes?: ((bytes: number) => void) | undefined;
 }
 
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
@@ -134,7 +136,7 @@ export class ClientSocket implements Receiver {
 
   /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
-    const { host, port, tls, clock, network, connectTimeoutMs, memory, pace } = options;
+    const { host, port, tls, clock, network, connectTimeoutMs, memory, pace, onHandshakeBytes } = options;
     const peer = hostAndPort(host, port);
     return new Promise((resolve, reject) => {
       const timer = clock.after(connectTimeoutMs, () => {
@@ -170,7 +172,7 @@ export class ClientSocket implements Receiver {
       };
       let socket: Socket;
       try {
-        socket = network.connect({ host, port, tls, receiver, pace }, onConnect);
+        socket = network.connect({ host, port, tls, receiver, pace, onHandshakeBytes }, onConnect);
       } catch (failure) {
         // For example, a broker has advertised a port above 65535.
         timer.cancel();

@@ -4,8 +4,11 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect, createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { SourceGuard } from '../../../src/broker/mirroring/source-guard.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { elements } from '../../../src/common/platform/der.ts';
 import { HandshakeScreen } from '../../../src/common/platform/network/handshake-screen.ts';
+import type { Socket } from '../../../src/common/platform/network/network.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
 import { screenClients } from '../../../src/common/platform/network/screen-clients.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
@@ -163,4 +166,27 @@ test('the handshakes of clients take turns, one in each event loop turn', async 
     steps.push(responses - before);
   }
   expect(Math.max(...steps)).toBe(1);
+});
+
+test.each(['TLSv1.2', 'TLSv1.3'] as const)('the handshakes of a source have one limit, with %s', async (maxVersion) => {
+  const clock = new SimulatedClock();
+  const guard = new SourceGuard({ clock, scheduler: new Scheduler(clock) });
+  const cert = ca.issue({ CN: 'large' }, ['x'.repeat(30_000)]).cert;
+  const port = await listen(
+    createTlsServer({ ...own, cert, maxVersion }, (k) => k.on('error', () => {}).write('served')),
+  );
+  const sockets: Socket[] = [];
+  onTestFinished(() => sockets.forEach((socket) => void socket.destroy()));
+  const open = (): Promise<string> => {
+    const tls = { ca: ca.cert, verifiesHostName: false };
+    const limits = { pace: guard.pace.bind(guard), onHandshakeBytes: guard.handshakeBytes.bind(guard) };
+    sockets.push(nodeNetwork.connect({ host: '127.0.0.1', port, tls, ...limits }, () => {}));
+    return once(sockets.at(-1)!, 'data').then(String, String);
+  };
+  let outcome = 'served';
+  while (outcome === 'served' && sockets.length < 75) outcome = await open();
+  expect(outcome).toContain('2 MiB of TLS handshakes');
+  expect(sockets.length).toBeGreaterThan(60);
+  await once(sockets[0]!.destroy(), 'close');
+  expect(await open()).toBe('served');
 });

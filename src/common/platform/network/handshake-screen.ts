@@ -34,6 +34,7 @@ const TLS13_SUITES: Readonly<Record<string, Suite>> = {
 /** Follows one handshake. The socket must refuse renegotiation, which would carry certificates past the screen. */
 export class HandshakeScreen {
   readonly #peer: 'CLIENT' | 'SERVER';
+  readonly #onRecord: (bytes: number) => void;
   #state: 'plaintext' | 'changedCipher' | 'finished' | 'notTls' = 'plaintext';
   #partialRecord = EMPTY;
   #partialMessage = EMPTY;
@@ -41,8 +42,10 @@ export class HandshakeScreen {
   /** The peer's TLS 1.3 handshake secret, and the number of records that it has encrypted. */
   #keys: { readonly secret: Buffer; readonly socket: TLSSocket; sequence: number } | undefined;
 
-  constructor(peer: 'CLIENT' | 'SERVER') {
+  /** @param onRecord called with the size of each record of the handshake. It may throw to refuse the record. */
+  constructor(peer: 'CLIENT' | 'SERVER', onRecord: (bytes: number) => void = () => {}) {
     this.#peer = peer;
+    this.#onRecord = onRecord;
   }
 
   /** Takes the socket's `keylog` events, because TLS 1.3 encrypts the certificates. */
@@ -89,6 +92,7 @@ export class HandshakeScreen {
 
   #checkRecord(record: Buffer): void {
     if (++this.#records > MAX_RECORDS) throw new Error(`the TLS handshake has more than ${MAX_RECORDS} records`);
+    this.#onRecord(record.length);
     if (record[0] === RECORD.encrypted) {
       const padded = this.#decrypt(record);
       const typeAt = padded.findLastIndex((byte) => byte !== 0);

@@ -59,6 +59,11 @@ export interface ConnectOptions {
   readonly receiver?: Receiver | undefined;
   /** Set if the server is not trusted. TLS then processes the received bytes only within this function. */
   readonly pace?: Pace | undefined;
+  /**
+   * Used with `pace`. Called with the size of each TLS handshake record, and with the negative total when the connection
+   * closes. Throwing refuses the record.
+   */
+  readonly onHandshakeBytes?: ((bytes: number) => void) | undefined;
 }
 
 export interface ListenOptions {

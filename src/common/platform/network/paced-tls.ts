@@ -18,6 +18,7 @@ export function connectPacedTls(
   options: ConnectionOptions,
   pace: Pace,
   onConnect: () => void,
+  onHandshakeBytes: (bytes: number) => void = () => {},
 ): Socket {
   const tls = process.getBuiltinModule('node:tls');
   // This throws for an invalid key, so it comes before the TCP connection.
@@ -32,7 +33,13 @@ export function connectPacedTls(
   const wire = new Duplex({ read: () => {}, write: (chunk, _encoding, done) => tcp.write(chunk, () => done()) });
   const socket = tls.connect({ ...options, secureContext, socket: wire }, onConnect);
   socket.on('close', () => tcp.destroy());
-  const screen = new HandshakeScreen('SERVER');
+  let handshakeBytes = 0;
+  socket.on('close', () => onHandshakeBytes(-handshakeBytes));
+  const screen = new HandshakeScreen('SERVER', (bytes) => {
+    if (socket.destroyed) throw new Error('the connection is closed');
+    handshakeBytes += bytes;
+    onHandshakeBytes(bytes);
+  });
   socket.on('keylog', (line) => screen.onKeylog(line, socket));
   socket.on('secureConnect', () => screen.onSecure());
   // A paused stream would buffer the bytes, and pass them on later, outside `pace`.
