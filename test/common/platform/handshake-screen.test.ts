@@ -190,3 +190,12 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('the handshakes of a source have one 
   await once(sockets[0]!.destroy(), 'close');
   expect(await open()).toBe('served');
 });
+
+test('a connection closes when the source ends it, after the last bytes have been read', async () => {
+  const port = await listen(createTlsServer(own, (socket) => socket.on('error', () => {}).end('served')));
+  const tls = { ca: ca.cert, verifiesHostName: false };
+  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, pace: async (work) => work() }, () => {});
+  onTestFinished(() => void socket.destroy());
+  const [[bytes]] = await Promise.all([once(socket, 'data'), once(socket, 'close')]);
+  expect(String(bytes)).toBe('served');
+});

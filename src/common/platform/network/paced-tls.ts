@@ -32,6 +32,8 @@ export function connectPacedTls(
   // Write errors are reported by `forward`, with their original cause.
   const wire = new Duplex({ read: () => {}, write: (chunk, _encoding, done) => tcp.write(chunk, () => done()) });
   const socket = tls.connect({ ...options, secureContext, socket: wire }, onConnect);
+  // The socket has copied this setting from `wire`. Like any client socket, it must close when the server does.
+  socket.allowHalfOpen = false;
   socket.on('close', () => tcp.destroy());
   let handshakeBytes = 0;
   socket.on('close', () => onHandshakeBytes(-handshakeBytes));
