@@ -46,11 +46,11 @@ export function elements(bytes: Buffer): Element[] {
   return found;
 }
 
-/** Returns the names and the extensions of a certificate (RFC 5280, section 4.1). Throws if it is not valid DER. */
-export function certificateFields(certificate: Buffer): { issuer: Element; subject: Element; extensions: Element[] } {
+/** Returns the subject and the extensions of a certificate (RFC 5280, section 4.1). Throws if it is not valid DER. */
+export function certificateFields(certificate: Buffer): { subject: Element; extensions: Element[] } {
   const fields = elements(elements(elements(certificate)[0]!.value)[0]!.value);
-  const [_serialNumber, _algorithm, issuer, _validity, subject] = fields.slice(fields[0]?.tag === VERSION_TAG ? 1 : 0);
-  if (issuer === undefined || subject === undefined) throw new RangeError('invalid certificate: it has no subject');
+  const [_serialNumber, _algorithm, _issuer, _validity, subject] = fields.slice(fields[0]?.tag === VERSION_TAG ? 1 : 0);
+  if (subject === undefined) throw new RangeError('invalid certificate: it has no subject');
   const extensions = fields.find(({ tag }) => tag === EXTENSIONS_TAG);
-  return { issuer, subject, extensions: extensions ? elements(elements(extensions.value)[0]!.value) : [] };
+  return { subject, extensions: extensions ? elements(elements(extensions.value)[0]!.value) : [] };
 }
