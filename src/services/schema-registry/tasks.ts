@@ -102,15 +102,29 @@ export const formatSchema = task(
 export const checkReserved = task(
   'reserved',
   (input: { source: SchemaSource; now: string; before: string; maxNames: number }, cache) => {
-    const namesIn = (list: string): string[] => list.split(',').flatMap((name) => name.trim() || []);
     const reserved = new Set(namesIn(input.now));
-    const removed = namesIn(input.before).filter((name) => !reserved.has(name));
+    const removed: string[] = [];
+    for (const name of namesIn(input.before)) {
+      if (removed.length === input.maxNames) break;
+      if (!reserved.has(name)) removed.push(name);
+    }
     const used = parsed(input.source, cache)
       .fieldNames()
       .filter((name) => reserved.has(name));
-    return { removed: removed.slice(0, input.maxNames), used: used.slice(0, input.maxNames) };
+    return { removed, used: used.slice(0, input.maxNames) };
   },
 );
+
+/** Iterates over a comma-separated list, which can have millions of entries. */
+function* namesIn(list: string): Generator<string> {
+  for (let start = 0; start < list.length; ) {
+    const comma = list.indexOf(',', start);
+    const end = comma < 0 ? list.length : comma;
+    const name = list.slice(start, end).trim();
+    if (name !== '') yield name;
+    start = end + 1;
+  }
+}
 
 export const compareSchemas = task(
   'compare',
