@@ -217,6 +217,7 @@ describe('a large request that cannot be split', () => {
     const response = await describeTopicPartitions.handle(
       { topics, cursor: { topicName: 'b', partitionIndex: 0 }, responsePartitionLimit: 10 },
       {} as RequestContext,
+      // The mock has only what the handler needs for unknown topics.
       broker as unknown as BrokerContext,
     );
     expect(response?.topics?.map(({ name }) => name)).toEqual(['b', 'c', 'd']);

@@ -15,7 +15,7 @@ const ENDPOINTS = ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] a
  */
 export function screenClients(server: EventEmitter, clock: Clock): void {
   // Even a screened chain can take 0.1 s to verify, so handshakes take turns. They have a queue of their own, because
-  // strangers could otherwise hold up the large requests of authenticated clients.
+  // unauthenticated clients could otherwise hold up the large requests of authenticated ones.
   const scheduler = new Scheduler(clock);
   // The server's constructor adds the first listener, which starts TLS.
   const startTls = server.listeners('connection')[0] as (wire: Duplex) => void;
