@@ -304,24 +304,27 @@ function indexKey(key: string): string {
   return key.length <= 256 ? key : digestKey(key);
 }
 
-class Index<T> {
-  readonly #sets = new Map<string, Set<T>>();
+class Index<T extends string | SchemaVersion> {
+  /** Most keys have one value, which is stored without a set, because a set takes more memory than a small version. */
+  readonly #entries = new Map<string, T | Set<T>>();
   readonly #lists = new WeakMap<Set<T>, readonly T[]>();
 
   get(key: string): readonly T[] {
-    const set = this.#sets.get(indexKey(key));
-    return set !== undefined && set.size > 1 ? getOrInsert(this.#lists, set, () => [...set]) : [...(set ?? [])];
+    const entry = this.#entries.get(indexKey(key));
+    if (entry instanceof Set) return getOrInsert(this.#lists, entry, () => [...entry]);
+    return entry === undefined ? [] : [entry];
   }
 
   add(key: string, value: T): void {
-    this.#lists.delete(getOrInsert(this.#sets, indexKey(key), () => new Set<T>()).add(value));
+    const entry = this.#entries.get(indexKey(key)) ?? value;
+    if (entry instanceof Set) this.#lists.delete(entry.add(value));
+    else this.#entries.set(indexKey(key), entry === value ? value : new Set([entry, value]));
   }
 
   delete(key: string, value: T): void {
-    const set = this.#sets.get(indexKey(key));
-    if (set?.delete(value) !== true) return;
-    this.#lists.delete(set);
-    if (set.size === 0) this.#sets.delete(indexKey(key));
+    const entry = this.#entries.get(indexKey(key));
+    if (entry instanceof Set && entry.delete(value)) this.#lists.delete(entry);
+    if (entry instanceof Set ? entry.size === 0 : entry === value) this.#entries.delete(indexKey(key));
   }
 }
 
