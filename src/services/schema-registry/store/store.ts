@@ -29,6 +29,11 @@ import { awaitTopicPropagation, checkCompacted, topicIdOf } from './topic.ts';
  * Confluent's clients.
  */
 const TIMEOUT_MS = 20_000;
+/**
+ * How long a topic that is too large to load is not read again. Each attempt builds a full state and discards it, and
+ * only compaction can change the outcome. This is the default of `log.cleaner.backoff.ms`.
+ */
+const RELOAD_BACKOFF_MS = 15_000;
 
 /** The outcome of a request: records to append, and the result to return once they are committed. */
 export interface Decision<T> {
@@ -57,6 +62,7 @@ export class SchemaStore {
    * Resolves when the current load of the topic finishes, even if the load fails. Undefined if no load is in progress.
    */
   #loading: Promise<unknown> | undefined;
+  #tooLarge: { readonly topicId: string; readonly message: string; readonly untilMs: number } | undefined;
   readonly #changes = new Mutex();
 
   constructor(topic: string, scheduler: Scheduler) {
@@ -129,13 +135,20 @@ export class SchemaStore {
     });
   }
 
-  async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
+  /** Returns the end offset, and discards the in-memory copy if it does not match the topic. */
+  async #checkedEnd(cluster: Cluster, topicId: string): Promise<number> {
     const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
     // Use ListOffsets to get the end offset. Unlike Fetch, it returns an error rather than a stale offset while a new
     // leader's high watermark is catching up (KIP-207).
     const end = await this.#offset(cluster, LATEST_TIMESTAMP);
-    // Discard the in-memory copy if the topic was recreated or has lost records in an unclean leader election.
+    // The topic may have been recreated, or have lost records in an unclean leader election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
+    return end;
+  }
+
+  /** No variable here may refer to a discarded copy, which would stay in memory while the next one is loaded. */
+  async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
+    const end = await this.#checkedEnd(cluster, topicId);
     for (;;) {
       const copy = this.#copy;
       if (copy === undefined) await this.#load(cluster, topicId, end);
@@ -169,6 +182,9 @@ export class SchemaStore {
   /** Reads the topic from the beginning, or waits for a load that is already in progress. */
   async #load(cluster: Cluster, topicId: string, end: number): Promise<void> {
     if (this.#loading !== undefined) return void (await this.#loading);
+    const { clock } = cluster.ports;
+    if (this.#tooLarge?.topicId === topicId && clock.monotonic() < this.#tooLarge.untilMs)
+      throw new KafkaError('MESSAGE_TOO_LARGE', this.#tooLarge.message);
     const load = async (): Promise<void> => {
       const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
       const advice = 'Write tombstones for the records that are not needed, and wait for compaction';
@@ -180,7 +196,10 @@ export class SchemaStore {
     const loaded = load().finally(() => {
       this.#loading = undefined;
     });
-    this.#loading = loaded.catch(() => {});
+    this.#loading = loaded.catch((failure: unknown) => {
+      if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE')
+        this.#tooLarge = { topicId, message: failure.message, untilMs: clock.monotonic() + RELOAD_BACKOFF_MS };
+    });
     await loaded;
   }
 
