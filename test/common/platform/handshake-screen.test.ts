@@ -148,10 +148,10 @@ test('nothing that the screen cannot read reaches OpenSSL', () => {
   expect(pass('802e0103031603030000')).toEqual([hex('802e010303')]);
 });
 
-test('the handshakes of clients take turns, one in each event loop turn', async () => {
+test.each([true, false])('the handshakes of clients take turns, with requestCert %s', async (requestCert) => {
   const hello = await new Promise<Buffer>((write) => connect({ socket: new Duplex({ read: () => {}, write }) }));
-  const server = createTlsServer({ ...own, requestCert: true });
-  screenClients(server, new SimulatedClock());
+  const server = createTlsServer({ ...own, requestCert });
+  screenClients(server, new SimulatedClock(), requestCert);
   let responses = 0;
   for (let i = 0; i < 20; i++) {
     // Only the first write of each connection is counted, because it never completes.

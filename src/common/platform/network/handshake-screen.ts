@@ -1,10 +1,11 @@
 /**
- * Checks an untrusted peer's certificates before OpenSSL sees them. OpenSSL parses and verifies a whole chain in one step
- * on the event loop, and 4 KB of keys with crafted curve parameters take it seconds.
+ * Checks an untrusted peer's hellos and certificates before OpenSSL sees them. OpenSSL parses and verifies a whole chain
+ * in one step on the event loop, and 4 KB of keys with crafted curve parameters take it seconds.
  */
 import { type CipherCCMTypes, createDecipheriv, createHmac } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { certificateFields, type Element, elements, objectIdentifier } from '../der.ts';
+import { checkHello, checkHelloLength } from './client-hello.ts';
 
 /** Java's `jdk.tls.maxCertificateChainLength` and `jdk.tls.maxHandshakeMessageSize`. */
 const MAX_CERTIFICATES = 10;
@@ -19,7 +20,7 @@ const MAX_NAME_CONSTRAINT_WORK = 2 ** 24;
 const OCTET_STRING = 0x04;
 const HEADER_BYTES = 5;
 const RECORD = { changeCipherSpec: 20, handshake: 22, encrypted: 23 };
-const MESSAGE = { certificate: 11, finished: 20, compressedCertificate: 25 };
+const MESSAGE = { clientHello: 1, certificate: 11, clientKeyExchange: 16, finished: 20, compressedCertificate: 25 };
 const EMPTY: Buffer = Buffer.alloc(0);
 
 type Suite = readonly [cipher: string, hash: string, keyBytes: number, tagBytes: number];
@@ -39,18 +40,23 @@ export class HandshakeScreen {
   #partialRecord = EMPTY;
   #partialMessage = EMPTY;
   #records = 0;
+  /** Whether a ClientHello may follow a ChangeCipherSpec, as in TLS 1.3. It may until the handshake proves to be TLS 1.2. */
+  #mayRepeatHello: boolean;
   /** The peer's TLS 1.3 handshake secret, and the number of records that it has encrypted. */
   #keys: { readonly secret: Buffer; readonly socket: TLSSocket; sequence: number } | undefined;
 
   /** @param onRecord called with the size of each record of the handshake. It may throw to refuse the record. */
   constructor(peer: 'CLIENT' | 'SERVER', onRecord: (bytes: number) => void = () => {}) {
     this.#peer = peer;
+    this.#mayRepeatHello = peer === 'CLIENT';
     this.#onRecord = onRecord;
   }
 
   /** Takes the socket's `keylog` events, because TLS 1.3 encrypts the certificates. */
   onKeylog(line: Buffer, socket: TLSSocket): void {
     const [label, , secret = ''] = line.toString().trim().split(' ');
+    // A resumed TLS 1.2 handshake has no ClientKeyExchange, but its secret is reported before the client continues.
+    if (label === 'CLIENT_RANDOM') this.#mayRepeatHello = false;
     if (label !== `${this.#peer}_HANDSHAKE_TRAFFIC_SECRET`) return;
     this.#keys = { secret: Buffer.from(secret, 'hex'), socket, sequence: 0 };
     this.#partialMessage = EMPTY;
@@ -101,7 +107,7 @@ export class HandshakeScreen {
       // OpenSSL skips an empty record, and would still accept certificates.
       if (record.length === HEADER_BYTES) throw new Error('empty ChangeCipherSpec record in the TLS handshake');
       // In a handshake record, OpenSSL now accepts only TLS 1.2's encrypted Finished, or TLS 1.3's second hello.
-      this.#state = 'changedCipher';
+      if (!this.#mayRepeatHello) this.#state = 'changedCipher';
     } else if (record[0] === RECORD.handshake && this.#state === 'plaintext') {
       this.#checkMessages(record.subarray(HEADER_BYTES), false);
     }
@@ -111,7 +117,10 @@ export class HandshakeScreen {
     let rest = Buffer.concat([this.#partialMessage, fragment]);
     while (rest.length >= 4) {
       const [type, end] = [rest[0], 4 + rest.readUIntBE(1, 3)];
+      if (type === MESSAGE.clientHello) checkHelloLength(end - 4);
       if (rest.length < end) break;
+      if (type === MESSAGE.clientHello) checkHello(rest.subarray(4, end));
+      if (type === MESSAGE.clientKeyExchange) this.#mayRepeatHello = false;
       if (type === MESSAGE.compressedCertificate) throw new Error('compressed certificates are not supported');
       if (type === MESSAGE.certificate) checkChain(rest.subarray(4, end), isTls13);
       if (type === MESSAGE.finished && isTls13) this.onSecure();

@@ -4,16 +4,19 @@ import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { Scheduler } from '../../async/scheduler.ts';
 import type { Clock } from '../clock.ts';
+import { isOnlyHello } from './client-hello.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import type { Socket } from './network.ts';
 
 const ENDPOINTS = ['remoteAddress', 'remotePort', 'localAddress', 'localPort'] as const;
 
 /**
- * Screens the certificates of the server's future clients. A refusal is a `tlsClientError`. All bytes of these
- * connections pass through JavaScript, so use it only if the server requests certificates.
+ * Screens the handshakes of the future clients of a server that has `serverOptions`. A refusal is a `tlsClientError`.
+ *
+ * Node cannot remove the screen after the handshake, so all bytes of the connection would pass through JavaScript. It is
+ * therefore left out if nothing needs to be checked after the first hello.
  */
-export function screenClients(server: EventEmitter, clock: Clock): void {
+export function screenClients(server: EventEmitter, clock: Clock, requestsCertificates: boolean): void {
   // Even a screened chain can take 0.1 s to verify, so handshakes take turns. They have a queue of their own, because
   // unauthenticated clients could otherwise hold up the large requests of authenticated ones.
   const scheduler = new Scheduler(clock);
@@ -22,7 +25,7 @@ export function screenClients(server: EventEmitter, clock: Clock): void {
   server.off('connection', startTls);
   // Node reports secrets only if the server has a listener.
   server.on('keylog', () => {});
-  server.prependListener('connection', (tcp: Socket) => {
+  const startScreened = (tcp: Socket): void => {
     const screen = new HandshakeScreen('CLIENT');
     const wire = wireOf(tcp, screen, scheduler);
     const endpoints = Object.fromEntries(ENDPOINTS.map((name) => [name, { value: tcp[name] }]));
@@ -37,6 +40,20 @@ export function screenClients(server: EventEmitter, clock: Clock): void {
     startTls.call(Object.create(server, { emit: { value: emit } }), wire);
     // The TLS socket has copied this setting, and now decides alone when to close.
     tcp.allowHalfOpen = wire.allowHalfOpen = true;
+  };
+  const start = (tcp: Socket): void => {
+    if (tcp.destroyed) return;
+    const received: Buffer = tcp.read(tcp.readableLength);
+    tcp.unshift(received);
+    if (!requestsCertificates && isOnlyHello(received)) startTls.call(server, tcp);
+    else startScreened(tcp);
+  };
+  server.prependListener('connection', (tcp: Socket) => {
+    tcp.on('error', () => tcp.destroy());
+    tcp.resume().once('data', (chunk: Buffer) => {
+      tcp.pause().unshift(chunk);
+      scheduler.wait('long', () => start(tcp));
+    });
   });
 }
 

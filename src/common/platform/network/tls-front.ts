@@ -14,6 +14,7 @@ import {
 } from 'node:tls';
 import type { Clock, Timer } from '../clock.ts';
 import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
+import { LISTENER_GROUPS } from './client-hello.ts';
 import { javaAddress, networkOf } from './ip-address.ts';
 import type { ClientTls, Socket, TlsVersion } from './network.ts';
 import { screenClients } from './screen-clients.ts';
@@ -113,7 +114,7 @@ export class TlsFront {
    */
   #create(tls: ListenerTls): Server {
     const server = createServer(serverOptions(tls));
-    if (tls.clientAuth !== 'none') screenClients(server, this.#clock);
+    screenClients(server, this.#clock, tls.clientAuth !== 'none');
     server.on('secureConnection', (socket) => this.#secured(socket, tls));
     server.on('tlsClientError', (error, socket) => {
       const pending = this.#pending.get(keyOf(socket));
@@ -196,6 +197,7 @@ export function serverOptions({ clientAuth, ...tls }: ListenerTls): TlsOptions {
     ...withJavaSecurityLevel(tls, DEFAULT_CIPHERS),
     // Without this, DHE suites in `ssl.cipher.suites` have no effect.
     dhparam: 'auto',
+    ecdhCurve: LISTENER_GROUPS,
     // Repeated handshakes would let a client exhaust the broker's CPU. Kafka also rejects renegotiation.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     requestCert: clientAuth !== 'none',

@@ -66,12 +66,13 @@ export class Https {
   }
 
   /**
-   * Sets up the server to derive a principal from each connection's client certificate. Must be called before the
-   * server starts listening.
+   * Sets up the server to screen handshakes, and to derive a principal from each connection's client certificate. Must
+   * be called before the server starts listening.
    */
   watch(server: FastifyInstance['server']): void {
-    if (this.#current.clientAuth === 'none') return;
-    screenClients(server, this.#options.clock);
+    const requestsCertificates = this.#current.clientAuth !== 'none';
+    screenClients(server, this.#options.clock, requestsCertificates);
+    if (!requestsCertificates) return;
     server.on('secureConnection', (socket: Secured) => {
       const certificate = socket.getPeerX509Certificate()?.raw;
       if (certificate === undefined) return;
