@@ -15,7 +15,7 @@ import {
   type ReceivingTurn,
 } from '../common/net/client-socket.ts';
 import type { Clock } from '../common/platform/clock.ts';
-import type { Network, Pace } from '../common/platform/network/network.ts';
+import type { Network, TlsGuard } from '../common/platform/network/network.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { Random } from '../common/platform/random.ts';
 import type { Excerpt } from '../common/records/excerpt.ts';
@@ -75,13 +75,9 @@ export interface ClientPorts {
 export type ReceivingPorts = Pick<ClientPorts, 'memory' | 'receivingTurn'>;
 
 /** Limits what a client accepts from its brokers, on all its connections together. */
-export interface ResponseGuard {
+export interface ResponseGuard extends TlsGuard {
   /** See `ClientSocketOptions.onBuffered`. */
   buffered(bytes: number): boolean;
-  /** See `ConnectOptions.onHandshakeBytes`. */
-  handshakeBytes(bytes: number): void;
-  /** Runs the CPU work of connecting and of TLS. */
-  readonly pace: Pace;
   /** Hashes a SCRAM password off the event loop. */
   readonly saltPassword: SaltPassword;
   /** Replaces `decodeResponse`. */
@@ -168,7 +164,6 @@ export class BrokerConnection {
     }: ClientPorts,
   ): Promise<BrokerConnection> {
     const { tls, connectTimeoutMs, sasl } = config;
-    const pace = guard?.pace.bind(guard);
     const connect = () =>
       ClientSocket.connect({
         ...address,
@@ -180,10 +175,9 @@ export class BrokerConnection {
         memory,
         receivingTurn,
         onBuffered: guard?.buffered.bind(guard),
-        onHandshakeBytes: guard?.handshakeBytes.bind(guard),
-        pace,
+        guard,
       });
-    const socket = await (pace?.(connect) ?? connect());
+    const socket = await (guard?.pace(connect) ?? connect());
     const connection = new BrokerConnection(address, socket, config, { clock, random, guard });
     try {
       await connection.#learnVersions();

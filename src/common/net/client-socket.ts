@@ -1,7 +1,7 @@
 /** The client's end of a connection: sends and receives frames over TCP or TLS. */
 import { type FrameMemory, FrameSplitter, SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
 import type { Clock } from '../platform/clock.ts';
-import type { ClientTls, Network, Pace, Receiver, Socket } from '../platform/network/network.ts';
+import type { ClientTls, Network, Receiver, Socket, TlsGuard } from '../platform/network/network.ts';
 import { hostAndPort } from './address.ts';
 
 /**
@@ -41,10 +41,8 @@ export interface ClientSocketOptions {
    * until the next event loop turn, or throw to close the connection.
    */
   readonly onBuffered?: ((bytes: number) => boolean) | undefined;
-  /** See `ConnectOptions.pace`. */
-  readonly pace?: Pace | undefined;
-  /** See `ConnectOptions.onHandshakeBytes`. */
-  readonly onHandshakeBytes?: ((bytes: number) => void) | undefined;
+  /** Set if the server is not trusted. */
+  readonly guard?: TlsGuard | undefined;
 }
 
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
@@ -136,7 +134,7 @@ export class ClientSocket implements Receiver {
 
   /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
-    const { host, port, tls, clock, network, connectTimeoutMs, memory, pace, onHandshakeBytes } = options;
+    const { host, port, tls, clock, network, connectTimeoutMs, memory, guard } = options;
     const peer = hostAndPort(host, port);
     return new Promise((resolve, reject) => {
       const timer = clock.after(connectTimeoutMs, () => {
@@ -172,7 +170,7 @@ export class ClientSocket implements Receiver {
       };
       let socket: Socket;
       try {
-        socket = network.connect({ host, port, tls, receiver, pace, onHandshakeBytes }, onConnect);
+        socket = network.connect({ host, port, tls, receiver, guard }, onConnect);
       } catch (failure) {
         // For example, a broker has advertised a port above 65535.
         timer.cancel();

@@ -8,7 +8,7 @@ import { SourceGuard } from '../../../src/broker/mirroring/source-guard.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { elements } from '../../../src/common/platform/der.ts';
 import { HandshakeScreen } from '../../../src/common/platform/network/handshake-screen.ts';
-import type { Socket } from '../../../src/common/platform/network/network.ts';
+import type { Socket, TlsGuard } from '../../../src/common/platform/network/network.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
 import { screenClients } from '../../../src/common/platform/network/screen-clients.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
@@ -18,6 +18,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const ca = authority();
 const own = ca.issue({ CN: 'peer' });
+const unlimited: TlsGuard = { pace: async (work) => work(), handshakeBytes: () => {} };
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 function der(tag: number, ...parts: Buffer[]): Buffer {
@@ -58,7 +59,7 @@ async function listen(server: Server): Promise<number> {
 async function connectToSource(peer: SecureContextOptions, serve = (socket: TLSSocket) => void socket.end('served')) {
   const port = await listen(createTlsServer({ ...own, ...peer }, (socket) => serve(socket.on('error', () => {}))));
   const tls = { ca: ca.cert, verifiesHostName: false, ...(peer.ciphers ? { ciphers: peer.ciphers } : {}) };
-  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, pace: async (work) => work() }, () => {});
+  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, guard: unlimited }, () => {});
   onTestFinished(() => void socket.destroy());
   return once(socket, 'data').then(String, String);
 }
@@ -179,8 +180,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('the handshakes of a source have one 
   onTestFinished(() => sockets.forEach((socket) => void socket.destroy()));
   const open = (): Promise<string> => {
     const tls = { ca: ca.cert, verifiesHostName: false };
-    const limits = { pace: guard.pace.bind(guard), onHandshakeBytes: guard.handshakeBytes.bind(guard) };
-    sockets.push(nodeNetwork.connect({ host: '127.0.0.1', port, tls, ...limits }, () => {}));
+    sockets.push(nodeNetwork.connect({ host: '127.0.0.1', port, tls, guard }, () => {}));
     return once(sockets.at(-1)!, 'data').then(String, String);
   };
   let outcome = 'served';
@@ -194,7 +194,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('the handshakes of a source have one 
 test('a connection closes when the source ends it, after the last bytes have been read', async () => {
   const port = await listen(createTlsServer(own, (socket) => socket.on('error', () => {}).end('served')));
   const tls = { ca: ca.cert, verifiesHostName: false };
-  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, pace: async (work) => work() }, () => {});
+  const socket = nodeNetwork.connect({ host: '127.0.0.1', port, tls, guard: unlimited }, () => {});
   onTestFinished(() => void socket.destroy());
   const [[bytes]] = await Promise.all([once(socket, 'data'), once(socket, 'close')]);
   expect(String(bytes)).toBe('served');

@@ -47,12 +47,12 @@ export const nodeNetwork: Network = {
     });
   },
 
-  connect({ host, port, tls, receiver, pace, onHandshakeBytes }: ConnectOptions, onConnect: () => void): Socket {
+  connect({ host, port, tls, receiver, guard }: ConnectOptions, onConnect: () => void): Socket {
     const onread = receiver === undefined ? {} : onreadOptions(receiver);
     if (tls === undefined) return connect({ host, port, noDelay: true, ...onread }, onConnect);
     // Load TLS lazily, since most brokers make no outbound TLS connections.
     const options = { ...tlsOptions(host, port, tls), ...onread };
-    if (pace !== undefined) return connectPacedTls(host, port, options, pace, onConnect, onHandshakeBytes);
+    if (guard !== undefined) return connectPacedTls(host, port, options, guard, onConnect);
     const socket = process.getBuiltinModule('node:tls').connect(options, onConnect);
     return socket.setNoDelay(true);
   },

@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { HandshakeScreen } from './handshake-screen.ts';
-import type { Pace, Socket } from './network.ts';
+import type { Socket, TlsGuard } from './network.ts';
 
 /** No finite-field groups: the server chooses their size, and a single key exchange cannot be paced. */
 const GROUPS = 'X25519:P-256:P-384:P-521';
@@ -16,9 +16,8 @@ export function connectPacedTls(
   host: string,
   port: number,
   options: ConnectionOptions,
-  pace: Pace,
+  guard: TlsGuard,
   onConnect: () => void,
-  onHandshakeBytes: (bytes: number) => void = () => {},
 ): Socket {
   const tls = process.getBuiltinModule('node:tls');
   // This throws for an invalid key, so it comes before the TCP connection.
@@ -36,11 +35,11 @@ export function connectPacedTls(
   socket.allowHalfOpen = false;
   socket.on('close', () => tcp.destroy());
   let handshakeBytes = 0;
-  socket.on('close', () => onHandshakeBytes(-handshakeBytes));
+  socket.on('close', () => guard.handshakeBytes(-handshakeBytes));
   const screen = new HandshakeScreen('SERVER', (bytes) => {
     if (socket.destroyed) throw new Error('the connection is closed');
     handshakeBytes += bytes;
-    onHandshakeBytes(bytes);
+    guard.handshakeBytes(bytes);
   });
   socket.on('keylog', (line) => screen.onKeylog(line, socket));
   socket.on('secureConnect', () => screen.onSecure());
@@ -51,7 +50,7 @@ export function connectPacedTls(
     return true;
   };
   const push = async (chunk: Buffer | null): Promise<void> => {
-    while (!(await pace(() => tryPush(chunk)))) {
+    while (!(await guard.pace(() => tryPush(chunk)))) {
       if (wire.readableFlowing !== true) await new Promise((resumed) => wire.once('resume', resumed));
     }
   };
