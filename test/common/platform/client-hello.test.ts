@@ -102,6 +102,15 @@ test('a listener does not ask for a better key share, which would bypass the scr
   expect(await (await listen('none')).send(hello)).toBe('ServerHello');
 });
 
+test('a listener finds a key share after hundreds of unknown ones', async () => {
+  const unknown = Array.from({ length: 500 }, (_, at) => (0x7000 + at).toString(16));
+  const share = extension(0x17, createECDH('prime256v1').generateKeys()).toString('hex');
+  const shares = unknown.map((group) => `${group}000100`).join('') + share;
+  const hello = clientHello(hex(''), { groups: `001d${unknown.join('')}0017`, shares });
+  expect(isOnlyHello(hello)).toBe(true);
+  expect(await (await listen('none')).send(hello)).toBe('ServerHello');
+});
+
 test('a hello needs the screen until it is complete', () => {
   const hello = clientHello();
   expect(isOnlyHello(hello)).toBe(true);
