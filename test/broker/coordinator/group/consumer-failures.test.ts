@@ -10,12 +10,14 @@ import { GROUP } from '../support/group-fixture.ts';
 const STATIC = { instanceId: 'one' };
 
 /**
- * Creates a group with one member, whose topic has so many partitions that assignments are computed in the background.
+ * Creates a group in which the topic of member `a` has so many partitions that assignments are computed in the background.
+ * Another member reads another topic, because an only owner would get its assignment synchronously.
  */
 async function large(request: object) {
-  const fixture = await ConsumerFixture.start({ orders: 300 });
+  const fixture = await ConsumerFixture.start({ orders: 300, payments: 1 });
+  await fixture.enter('other', { subscribedTopicNames: ['payments'] });
   await fixture.enter('a', request);
-  await fixture.setTopics({ orders: 600 });
+  await fixture.setTopics({ orders: 600, payments: 1 });
   return fixture;
 }
 
@@ -26,15 +28,16 @@ async function countPartitions(fixture: ConsumerFixture, members: Readonly<Recor
     await settled();
   }
   const described = await fixture.coordinator.describeConsumerGroup(GROUP);
-  return described.members.map(({ assignment }) => assignment.topicPartitions[0]?.partitions.length);
+  const counted = described.members.filter(({ memberId }) => memberId !== 'other');
+  return counted.map(({ assignment }) => assignment.topicPartitions[0]?.partitions.length);
 }
 
 describe('a consumer group', () => {
   it('never assigns a partition twice if a static member rejoins during a background assignment', async () => {
     const fixture = await large(STATIC);
-    await fixture.beat('a', 2, STATIC);
+    await fixture.beat('a', 3, STATIC);
     await settled();
-    await fixture.beat('a', 2, STATIC);
+    await fixture.beat('a', 3, STATIC);
     await fixture.beat('a', -2, STATIC);
     // Both requests are processed before the assignment completes.
     await Promise.all([fixture.enter('b'), fixture.enter('c', STATIC)]);

@@ -52,6 +52,14 @@ describe('a consumer group', () => {
     await expect.poll(epochs).toMatchObject({ groupEpoch: 5, assignmentEpoch: 5 });
   });
 
+  it('tells the only owner in a large group what to revoke without waiting for a background computation', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1000 });
+    await fixture.enter('a');
+    const joins = ['b', 'c', 'd'].map((id) => fixture.enter(id));
+    const [owner] = await Promise.all([fixture.beat('a', 2), ...joins]);
+    expect(owner!.assignment!.topicPartitions[0]!.partitions).toHaveLength(250);
+  });
+
   it('assigns a partition to its new owner only after the previous owner has confirmed that it released the partition', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
@@ -232,6 +240,20 @@ describe('a consumer group', () => {
     );
     responses.push(await fixture.enter('c', { subscribedTopicNames: null, subscribedTopicRegex: 'orders.*' }));
     expect(Math.min(...responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs))).toBeGreaterThanOrEqual(2000);
+  });
+
+  it('lets an owner return before the new members while their assignment is being computed', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 30_000 });
+    await fixture.enter('a');
+    const [joined, owner] = await Promise.all([fixture.enter('b'), fixture.beat('a', 2)]);
+    expect(owner.assignment!.topicPartitions[0]!.partitions).toHaveLength(30_000);
+    expect(joined.heartbeatIntervalMs - owner.heartbeatIntervalMs).toBeGreaterThanOrEqual(400);
+  });
+
+  it('does not lengthen the intervals for heartbeats that an acknowledgement replaces', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 });
+    for (let group = 0; group < 50; group++) await fixture.enter('a', { groupId: `other-${group}` });
+    expect((await fixture.enter('a')).heartbeatIntervalMs).toBe(2000);
   });
 
   it('never returns a heartbeat interval above the configured interval', async () => {

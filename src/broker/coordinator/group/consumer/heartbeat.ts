@@ -67,12 +67,15 @@ function continueMembership(
   const hasChanged = !areSamePartitions(before.current.assigned, current.assigned);
   const isAssignmentSent = memberEpoch === JOIN_GROUP_MEMBER_EPOCH || isFull || hasChanged || !isAcknowledged;
   const maxIntervalMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
+  // While a new target assignment is being computed, an owner keeps the shorter interval, so that it revokes partitions
+  // before their next owners ask for them.
+  const isStable = isReconciled(current, current.assigned.size > 0 ? current.epoch : epoch);
   return {
     records: [...ofType, ...records],
     response: {
       memberId,
       memberEpoch: current.epoch,
-      heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', maxIntervalMs),
+      heartbeatIntervalMs: state.pace.next(isStable ? 'stable' : 'reconciling', maxIntervalMs, hasChanged),
       assignment: isAssignmentSent ? toResponse(current) : null,
     },
   };

@@ -15,6 +15,9 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map(
   [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, assignor]),
 );
 
+/** The most pairs of a member and a topic, plus members and partitions, that an urgent assignment may have. */
+const MAX_URGENT_WORK = 20_000;
+
 /** Returns the assignor that most members prefer, or the default assignor if no member has a preference. */
 export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
   const votes = new Map<string, number>();
@@ -46,7 +49,17 @@ export function consumerAssigning(
     },
     // The next heartbeat may be seconds away. Its sender would reconcile to the outdated target, and need another round.
     onOutdated: () => state.timers.schedule(`reassign-${groupId}`, 0, () => reassign(state, groupId)),
+    // In a burst of joins, the first member has every partition that the others wait for.
+    isUrgent: () => isOnlyOwner(next),
+    isCheap: (spec) => spec.members.size * spec.partitionCounts.size + sizeOf(spec) <= MAX_URGENT_WORK,
   };
+}
+
+function isOnlyOwner({ group, member: { current } }: NextGroup<ConsumerMember, ConsumerGroup>): boolean {
+  const count = (topics: ReadonlyMap<string, { readonly size: number }>): number =>
+    [...topics.values()].reduce((sum, { size }) => sum + size, 0);
+  const numOwned = count(current.assigned) + count(current.revoking);
+  return numOwned > 0 && numOwned === count(group.roster().owners);
 }
 
 function reassign(state: GroupState, groupId: string): GroupWrite<void> {

@@ -39,13 +39,15 @@ export class HeartbeatPace {
   /**
    * Returns how long a member in this phase should wait before its next heartbeat.
    * @param maxIntervalMs the configured heartbeat interval, which is the upper limit
+   * @param reportsSooner whether the response has an assignment that the member will acknowledge without waiting. No
+   * time is then reserved for it, because unused reservations lengthen the intervals of all other members.
    */
-  next(phase: MemberPhase, maxIntervalMs: number): number {
+  next(phase: MemberPhase, maxIntervalMs: number, reportsSooner = false): number {
     const { minMs, spacingMs } = PACES[phase];
     const nowMs = this.#clock.monotonic();
     const intervalMs = Math.max(minMs, (this.#planned.get(phase) ?? 0) + spacingMs - nowMs);
     if (intervalMs >= maxIntervalMs) return maxIntervalMs;
-    this.#planned.set(phase, nowMs + intervalMs);
+    if (!reportsSooner) this.#planned.set(phase, nowMs + intervalMs);
     return Math.ceil(intervalMs);
   }
 }
