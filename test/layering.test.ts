@@ -7,9 +7,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { parseSync, visitorKeys } from 'oxc-parser';
-import type { Node } from 'typescript/unstable/ast';
+import type { CallExpression, NewExpression, Node } from 'typescript/unstable/ast';
 import { isCallExpression, isIdentifier, isNewExpression } from 'typescript/unstable/ast/is';
-import { API } from 'typescript/unstable/sync';
+import { API } from 'typescript/unstable/async';
 import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
@@ -430,9 +430,9 @@ describe('layering', () => {
     expect([...graph.keys()].flatMap((path) => plainKeyUses(path, readFileSync(join(root, path), 'utf8')))).toEqual([]);
   });
 
-  test('code that reads a source or an archive has no unlisted collection with numbers as keys', () => {
+  test('code that reads a source or an archive has no unlisted collection with numbers as keys', async () => {
     const paths = [...graph.keys()].filter((path) => isIn(path, readsCopies));
-    expect(countPlainNumberKeys(paths)).toEqual(plainNumberKeys);
+    expect(await countPlainNumberKeys(paths)).toEqual(plainNumberKeys);
   }, 120_000);
 
   test('no object literal is spread into another, since that hides misspelled options from TypeScript', () => {
@@ -653,28 +653,33 @@ function plainKeyUses(path: string, source: string): string[] {
 }
 
 /** Counts the maps, sets and `groupBy` calls in each file whose keys are numbers, and not of the type `IntegerKey`. */
-function countPlainNumberKeys(paths: readonly string[]): Record<string, number> {
+async function countPlainNumberKeys(paths: readonly string[]): Promise<Record<string, number>> {
+  // The synchronous API hangs under Wine, where it uses a named pipe.
   const api = new API({ cwd: root });
   try {
-    const { program, checker } = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()[0]!;
+    const snapshot = await api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] });
+    const { program, checker } = snapshot.getProjects()[0]!;
     const counts: Record<string, number> = {};
     for (const path of paths) {
       const file = path.replace(/^src\//, '');
+      const collections: (NewExpression | CallExpression)[] = [];
       const visit = (node: Node): void => {
         node.forEachChild(visit);
         if (!isNewExpression(node) && !isCallExpression(node)) return;
-        if (!isIdentifier(node.expression) || !/^(?:Map|Set|groupBy)$/.test(node.expression.text)) return;
+        if (isIdentifier(node.expression) && /^(?:Map|Set|groupBy)$/.test(node.expression.text)) collections.push(node);
+      };
+      visit((await program.getSourceFile(join(root, path)))!);
+      for (const node of collections) {
         // An empty `new Map()` has its key type only from its context.
-        const types = [checker.getTypeAtLocation(node), checker.getContextualType(node)];
-        const names = types.map((type) => (type === undefined ? '' : checker.typeToString(type)));
+        const types = await Promise.all([checker.getTypeAtLocation(node), checker.getContextualType(node)]);
+        const names = await Promise.all(types.map((type) => (type === undefined ? '' : checker.typeToString(type))));
         if (names.some((name) => /^(?:Readonly)?(?:Map|Set)<(?:\w+ \| )*(?:number|bigint)\b/.test(name)))
           counts[file] = (counts[file] ?? 0) + 1;
-      };
-      visit(program.getSourceFile(join(root, path))!);
+      }
     }
     return counts;
   } finally {
-    api.close();
+    await api.close();
   }
 }
 
