@@ -143,8 +143,11 @@ test.each(['required', 'requested'])(
     const lines: string[] = [];
     const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': clientAuth }, lines);
     await expect(open(untrusted)).rejects.toThrow();
-    expect(lines.filter((line) => line.startsWith('TLS handshake failed'))).toHaveLength(1);
+    // The broker may log the failure only when its socket has closed, which the client can notice first.
+    const failures = () => lines.filter((line) => line.startsWith('TLS handshake failed'));
+    await eventually(() => expect(failures()).not.toEqual([]));
     await open(alice);
+    expect(failures()).toHaveLength(1);
   },
 );
 
