@@ -1,10 +1,12 @@
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, connect as connectTcp, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ListenerTls } from '../../../src/common/platform/network/tls-front.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
 import { authority } from '../../support/certificates.ts';
+import { clientHello } from '../../support/client-hello.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const { cert, key } = authority().issue({ CN: 'broker' });
@@ -61,4 +63,42 @@ test('stalled handshakes do not prevent connections from other addresses', async
   expect(standing.map(({ destroyed }) => destroyed)).toEqual([true, false, false]);
   expect(told).toEqual(['5000: 3 handshakes are in progress; evicted the oldest from the busiest address']);
   front.stop();
+});
+
+/** Opens a connection that the listener has not started to read. */
+async function connected(): Promise<[client: Socket, tcp: Socket]> {
+  const server = createServer({ pauseOnConnect: true, allowHalfOpen: true });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const client = connectTcp((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void client.destroy());
+  const [[tcp]] = await Promise.all([once(server, 'connection'), once(client, 'connect')]);
+  server.close();
+  return [client, tcp];
+}
+
+describe.each(['end', 'resetAndDestroy'] as const)('clients that call %s() are closed and reported', (hangUp) => {
+  test.each([
+    ['nothing', Buffer.alloc(0)],
+    ['part of a hello', clientHello().subarray(0, 20)],
+    ['a hello', clientHello()],
+  ])('after sending %s', async (_, bytes) => {
+    const front = new TlsFront(tls, new SimulatedClock());
+    // With several connections, the later ones end while they wait for their turn.
+    const pairs = await Promise.all(Array.from({ length: 5 }, connected));
+    for (const [client] of pairs) await new Promise((written) => client.write(bytes, written));
+    const outcomes = pairs.map(([client, tcp]) => {
+      const outcome = new Promise((failed) => front.begin(tcp, { done: () => failed('secured'), failed }));
+      client[hangUp]();
+      return new Promise((closed) => tcp.once('close', () => closed(outcome)));
+    });
+    expect(await Promise.all(outcomes)).toEqual(pairs.map(() => 'the client closed the connection'));
+  });
+});
+
+test('a connection that has sent nothing yet survives a change of certificate', async () => {
+  const front = new TlsFront(tls, new SimulatedClock());
+  const [socket, tcp] = await connected();
+  front.begin(tcp, { done: (secured) => void secured.end('served'), failed: () => {} });
+  front.update({ ...tls, ...authority().issue({ CN: 'renewed' }) });
+  expect(String(await once(connect({ socket, rejectUnauthorized: false }), 'data'))).toBe('served');
 });
