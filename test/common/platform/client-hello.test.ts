@@ -1,10 +1,10 @@
 import { createECDH, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { type ConnectionOptions, connect as connectTls, rootCertificates, type TLSSocket } from 'node:tls';
+import nodeTls, { type ConnectionOptions, connect as connectTls, rootCertificates, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { certificateFields } from '../../../src/common/platform/der.ts';
-import { isOnlyHello, LISTENER_GROUPS } from '../../../src/common/platform/network/client-hello.ts';
+import { isOnlyHello } from '../../../src/common/platform/network/client-hello.ts';
 import { type ListenerTls, TlsFront } from '../../../src/common/platform/network/tls-front.ts';
 import { authority } from '../../support/certificates.ts';
 import { clientHello, emptyAuthorities, extension, hex, vector } from '../../support/client-hello.ts';
@@ -85,35 +85,78 @@ describe.each(['none', 'required'] as const)('with client authentication %s', (c
   });
 });
 
-test.each(LISTENER_GROUPS.split(':'))('a client that uses %s needs no screen after its hello', async (ecdhCurve) => {
+/** Changes the groups of new TLS contexts, as `Groups` in `openssl.cnf` does. */
+function setHostGroups(groups: string): void {
+  const before = nodeTls.DEFAULT_ECDH_CURVE;
+  nodeTls.DEFAULT_ECDH_CURVE = groups;
+  onTestFinished(() => {
+    nodeTls.DEFAULT_ECDH_CURVE = before;
+  });
+}
+
+test('a client with the default groups needs no screen after its hello', async () => {
+  expect(String(await once((await listen('none')).connect({}), 'data'))).toBe('native');
+});
+
+const GROUPS = ['X25519', 'P-256', 'X448', 'P-384', 'P-521', 'ffdhe2048'];
+test.each([...GROUPS, 'X25519:P-256'])('a client that uses %s needs no screen after its hello', async (ecdhCurve) => {
+  setHostGroups(GROUPS.join(':'));
   const client = (await listen('none')).connect({ ecdhCurve, minVersion: 'TLSv1.3' });
   expect(String(await once(client, 'data'))).toBe('native');
 });
 
+const MAY_RANK_GROUPS = process.versions.openssl.localeCompare('3.5', 'en', { numeric: true }) >= 0;
+test.each([
+  ['X25519', 'handshake failure'],
+  ['X25519:P-384', 'screened'],
+  ['P-384:X25519', 'native'],
+  ['P-256:P-384', MAY_RANK_GROUPS ? 'screened' : 'native'],
+])('a listener keeps to the groups of its host: a client with %s', async (ecdhCurve, outcome) => {
+  setHostGroups('P-384:P-256');
+  const client = (await listen('none')).connect({ ecdhCurve });
+  expect(await once(client, 'data').then(String, String)).toContain(outcome);
+});
+
 test('a client that must repeat its hello is served through the screen', async () => {
+  setHostGroups('X25519');
   const client = (await listen('none')).connect({ ecdhCurve: 'X448:X25519' });
   expect(String(await once(client, 'data'))).toBe('screened');
 });
 
-test('a listener does not ask for a better key share, which would bypass the screen', async () => {
-  const shares = extension(0x17, createECDH('prime256v1').generateKeys()).toString('hex');
-  const hello = clientHello(hex(''), { groups: '11ec001d00180017', shares });
-  expect(isOnlyHello(hello)).toBe(true);
-  expect(await (await listen('none')).send(hello)).toBe('ServerHello');
-});
-
-test('a listener finds a key share after hundreds of unknown ones', async () => {
+describe('if the first hello has a key share, no second hello bypasses the limits', () => {
+  const P256 = extension(0x17, createECDH('prime256v1').generateKeys()).toString('hex');
+  const SECP256K1 = extension(0x16, createECDH('secp256k1').generateKeys()).toString('hex');
   const unknown = Array.from({ length: 500 }, (_, at) => (0x7000 + at).toString(16));
-  const share = extension(0x17, createECDH('prime256v1').generateKeys()).toString('hex');
-  const shares = unknown.map((group) => `${group}000100`).join('') + share;
-  const hello = clientHello(hex(''), { groups: `001d${unknown.join('')}0017`, shares });
-  expect(isOnlyHello(hello)).toBe(true);
-  expect(await (await listen('none')).send(hello)).toBe('ServerHello');
+  const unknownShares = unknown.map((group) => `${group}000100`).join('');
+
+  // Whether OpenSSL asks for a second hello in these cases depends on its version.
+  test.each([
+    ['for a less preferred group', MAY_RANK_GROUPS ? 'X25519/P-256' : 'X25519:P-256', '001d0017', P256],
+    ['after hundreds of unknown ones', 'P-256:X25519', `001d${unknown.join('')}0017`, unknownShares + P256],
+    ['for a group that only TLS 1.2 has', 'secp256k1:X25519', '0016001d', SECP256K1],
+    ['for a group that the host has disabled', 'X25519', '0017001d', P256],
+  ])('%s', async (_, hostGroups, groups, shares) => {
+    setHostGroups(hostGroups);
+    const { send } = await listen('none');
+    const response = await send(clientHello(hex(''), { groups, shares }));
+    if (response === 'HelloRetryRequest') expect(await send(clientHello(emptyAuthorities(1025)))).toContain(TOO_MANY);
+    else expect(response).toMatch(/ServerHello|bad key share/);
+  });
+
+  test.each([
+    [128, 16, true],
+    [129, 16, false],
+    [128, 17, false],
+  ])('with %i groups and %i shares, since OpenSSL may ignore the last', (groupCount, shareCount, isOnly) => {
+    const groups = `${unknown.slice(0, groupCount - 1).join('')}0017`;
+    const shares = unknownShares.slice(0, 10 * (shareCount - 1)) + P256;
+    expect(isOnlyHello(clientHello(hex(''), { groups, shares }), [0x17])).toBe(isOnly);
+  });
 });
 
 test('a hello needs the screen until it is complete', () => {
   const hello = clientHello();
-  expect(isOnlyHello(hello)).toBe(true);
-  for (let end = 0; end < hello.length; end++) expect(isOnlyHello(hello.subarray(0, end))).toBe(false);
-  expect(isOnlyHello(clientHello(hex(''), { recordBytes: 50 }))).toBe(false);
+  expect(isOnlyHello(hello, [0x1d])).toBe(true);
+  for (let end = 0; end < hello.length; end++) expect(isOnlyHello(hello.subarray(0, end), [0x1d])).toBe(false);
+  expect(isOnlyHello(clientHello(hex(''), { recordBytes: 50 }), [0x1d])).toBe(false);
 });

@@ -8,20 +8,10 @@ const MAX_AUTHORITY_PARTS = 1024;
 /** For OCSP responder IDs, which are names too, and for the groups, which OpenSSL searches for each key share. */
 const MAX_LIST_BYTES = 1024;
 const EXTENSION = { statusRequest: 5, supportedGroups: 10, certificateAuthorities: 47, keyShare: 51 };
-
-const HAS_ML_KEM = process.versions.openssl.localeCompare('3.5', 'en', { numeric: true }) >= 0;
-const GROUPS = new Map([
-  ...(HAS_ML_KEM ? [[0x11ec, 'X25519MLKEM768'] as const] : []),
-  [0x1d, 'X25519'],
-  [0x17, 'P-256'],
-  [0x18, 'P-384'],
-  [0x19, 'P-521'],
-]);
-/**
- * A listener's `ecdhCurve`. With such a flat list, OpenSSL accepts a key share for any of the groups. With its default,
- * it may ask for a better one, depending on its version and configuration.
- */
-export const LISTENER_GROUPS = [...GROUPS.values()].join(':');
+/** OpenSSL 4.0 ignores the entries beyond these counts. */
+const CONSIDERED = { groups: 128, keyShares: 16 };
+/** These versions accept a share for any of their groups. Later ones may be configured to ask for a better one. */
+const ACCEPTS_ANY_SHARE = /^3\.[0-4]\./.test(process.versions.openssl);
 
 /** Takes the length that a ClientHello announces, so that an enormous one is not even buffered. */
 export function checkHelloLength(bytes: number): void {
@@ -41,9 +31,12 @@ export function checkHello(hello: Buffer): void {
 
 /**
  * Whether a connection's first bytes are an acceptable ClientHello in a single record, which no second hello can follow.
- * A server with `LISTENER_GROUPS` sends a HelloRetryRequest only if there is a `key_share` extension without such a group.
+ * Whatever its version and configuration, OpenSSL sends no HelloRetryRequest if there is no `key_share` extension, or a
+ * share for the group that it prefers among the client's.
+ *
+ * @param serverGroups the server's TLS 1.3 groups, in order of preference
  */
-export function isOnlyHello(bytes: Buffer): boolean {
+export function isOnlyHello(bytes: Buffer, serverGroups: readonly number[]): boolean {
   const hello = vectorAt(bytes, 6, 3);
   const isHello = bytes[0] === 22 && bytes[5] === 1;
   const isWhole = isHello && bytes.length > 9 && bytes.readUIntBE(6, 3) === hello.length;
@@ -54,8 +47,18 @@ export function isOnlyHello(bytes: Buffer): boolean {
     // The screen reports the refusal.
     return false;
   }
-  const shares = extensionsOf(hello).find(({ type }) => type === EXTENSION.keyShare);
-  return shares === undefined || entriesOf(vectorAt(shares.value, 0, 2)).some(({ type }) => GROUPS.has(type));
+  const keyShare = extensionOf(hello, EXTENSION.keyShare);
+  if (keyShare === undefined) return true;
+  const [groups, shares] = [groupsOf(hello), entriesOf(vectorAt(keyShare, 0, 2))];
+  if (groups.length > CONSIDERED.groups || shares.length > CONSIDERED.keyShares) return false;
+  const common = serverGroups.filter((group) => groups.includes(group));
+  return shares.some(({ type }) => (ACCEPTS_ANY_SHARE ? common.includes(type) : type === common[0]));
+}
+
+/** The key exchange groups in the body of a ClientHello. */
+export function groupsOf(hello: Buffer): number[] {
+  const list = vectorAt(extensionOf(hello, EXTENSION.supportedGroups) ?? Buffer.alloc(0), 0, 2);
+  return Array.from({ length: list.length >> 1 }, (_, at) => list.readUInt16BE(2 * at));
 }
 
 function checkAuthorities(names: Buffer): void {
@@ -72,6 +75,10 @@ function checkAuthorities(names: Buffer): void {
       );
     }
   }
+}
+
+function extensionOf(hello: Buffer, wanted: number): Buffer | undefined {
+  return extensionsOf(hello).find(({ type }) => type === wanted)?.value;
 }
 
 function extensionsOf(hello: Buffer): { type: number; value: Buffer }[] {

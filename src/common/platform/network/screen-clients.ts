@@ -1,10 +1,11 @@
 /** Puts a `HandshakeScreen` between a TLS server and its clients. */
 import type { EventEmitter } from 'node:events';
 import { Duplex } from 'node:stream';
-import type { TLSSocket } from 'node:tls';
+import { connect, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { Scheduler } from '../../async/scheduler.ts';
 import type { Clock } from '../clock.ts';
-import { isOnlyHello } from './client-hello.ts';
+import { withJavaSecurityLevel } from './certificate-rules.ts';
+import { groupsOf, isOnlyHello } from './client-hello.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import type { Socket } from './network.ts';
 
@@ -20,6 +21,7 @@ export function screenClients(server: EventEmitter, clock: Clock, requestsCertif
   // Even a screened chain can take 0.1 s to verify, so handshakes take turns. They have a queue of their own, because
   // unauthenticated clients could otherwise hold up the large requests of authenticated ones.
   const scheduler = new Scheduler(clock);
+  const groups = hostGroups();
   // The server's constructor adds the first listener, which starts TLS.
   const startTls = server.listeners('connection')[0] as (wire: Duplex) => void;
   server.off('connection', startTls);
@@ -45,7 +47,7 @@ export function screenClients(server: EventEmitter, clock: Clock, requestsCertif
     if (tcp.destroyed) return;
     const received: Buffer = tcp.read(tcp.readableLength);
     tcp.unshift(received);
-    if (!requestsCertificates && isOnlyHello(received)) startTls.call(server, tcp);
+    if (!requestsCertificates && isOnlyHello(received, groups)) startTls.call(server, tcp);
     else startScreened(tcp);
   };
   server.prependListener('connection', (tcp: Socket) => {
@@ -55,6 +57,24 @@ export function screenClients(server: EventEmitter, clock: Clock, requestsCertif
       scheduler.wait('long', () => start(tcp));
     });
   });
+}
+
+/**
+ * A listener's TLS 1.3 groups, in order of preference. They depend on OpenSSL's version, providers and configuration, and
+ * Node has no API for them, but a client at the same security level lists them in its hello. If it sends none, the list is
+ * empty, and all TLS 1.3 connections are screened.
+ */
+function hostGroups(): number[] {
+  const groups: number[] = [];
+  const socket = new Duplex({
+    read: () => {},
+    // Skip the headers of the record and the message.
+    write: (record: Buffer) => void groups.push(...groupsOf(record.subarray(9))),
+  });
+  const options = withJavaSecurityLevel({ minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as const, DEFAULT_CIPHERS);
+  const client = connect({ ...options, ca: [], socket }).on('error', () => {});
+  client.destroy();
+  return groups;
 }
 
 function wireOf(tcp: Socket, screen: HandshakeScreen, scheduler: Scheduler): Duplex {

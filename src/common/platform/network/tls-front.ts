@@ -14,7 +14,6 @@ import {
 } from 'node:tls';
 import type { Clock, Timer } from '../clock.ts';
 import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
-import { LISTENER_GROUPS } from './client-hello.ts';
 import { javaAddress, networkOf } from './ip-address.ts';
 import type { ClientTls, Socket, TlsVersion } from './network.ts';
 import { screenClients } from './screen-clients.ts';
@@ -197,7 +196,6 @@ export function serverOptions({ clientAuth, ...tls }: ListenerTls): TlsOptions {
     ...withJavaSecurityLevel(tls, DEFAULT_CIPHERS),
     // Without this, DHE suites in `ssl.cipher.suites` have no effect.
     dhparam: 'auto',
-    ecdhCurve: LISTENER_GROUPS,
     // Repeated handshakes would let a client exhaust the broker's CPU. Kafka also rejects renegotiation.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     requestCert: clientAuth !== 'none',
