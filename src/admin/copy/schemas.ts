@@ -47,7 +47,7 @@ const MIRROR_LIMITS = {
   /** Ends the message of a refusal. */
   alternative: '. To move a larger registry, back up its topic with `samsa backup --topics`, and restore it here',
 };
-/** A backup or restore has its own process, so it takes whatever a registry can load. */
+/** A backup or restore has its own process, so it has the registry's limit, though replaced records count too. */
 export const COMMAND_LIMITS: typeof MIRROR_LIMITS = {
   records: Number.POSITIVE_INFINITY,
   textBytes: Number.POSITIVE_INFINITY,

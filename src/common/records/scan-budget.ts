@@ -5,6 +5,15 @@ import { countValues } from '../collections/untrusted-json.ts';
 /** The bytes charged for each record or header object, which needs far more memory than its encoded form. */
 export const OBJECT_BYTES = 64;
 
+/** What `spendOnJson` charges for a record without headers. */
+export function jsonRecordBytes(record: Pick<Record, 'key' | 'value'>): number {
+  return OBJECT_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0) + parsedBytes(record);
+}
+
+function parsedBytes({ key, value }: Pick<Record, 'key' | 'value'>): number {
+  return OBJECT_BYTES * (countValues(key?.toString('latin1') ?? '') + countValues(value?.toString('latin1') ?? ''));
+}
+
 /**
  * Limits the decompressed size of all records that are read to build one piece of state, such as the content of a
  * compacted topic. An `Unpacker` limits only a single fetch.
@@ -22,10 +31,18 @@ export class ScanBudget {
     this.#advice = advice;
   }
 
+  get spentBytes(): number {
+    return this.#spentBytes;
+  }
+
+  /** Returns the charge for records that are no longer held. */
+  refund(bytes: number): void {
+    this.#spentBytes -= bytes;
+  }
+
   /** Like `spend`, for a record whose key and value will be parsed. Each JSON value counts as an object. */
   spendOnJson(record: Pick<Record, 'key' | 'value' | 'headers'>): void {
-    for (const part of [record.key, record.value])
-      this.#spentBytes += OBJECT_BYTES * countValues(part?.toString('latin1') ?? '');
+    this.#spentBytes += parsedBytes(record);
     this.spend([record]);
   }
 

@@ -156,32 +156,41 @@ export class RegistryState {
     }
   }
 
-  /** Applies a record from `_schemas` to the state. Unrecognized records are skipped, as in other registries. */
-  apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
+  /**
+   * Applies a record from `_schemas` to the state. Unrecognized records are skipped, as in other registries.
+   * @returns whether the key's previous value was replaced or kept, or undefined if nothing was stored under the key
+   */
+  apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): 'replaced' | 'kept' | undefined {
     while (this.isDeleting) this.continueDeleting();
     // Skip keys that are too long to use in a map. No registry accepts a subject this long.
-    if (keyText.length > MAX_KEY_LENGTH) return;
+    if (keyText.length > MAX_KEY_LENGTH) return undefined;
     const key = parseObject(keyText);
     // Karapace uses an empty value as a tombstone.
     const value = valueText === null || valueText === '' ? null : parseObject(valueText);
-    if (key === undefined || value === undefined) return;
+    if (key === undefined || value === undefined) return undefined;
     this.#appliedRecords++;
-    const ours = this.#apply(key, value, timestampMs);
+    const { ours, isSkipped } = this.#apply(key, value, timestampMs) ?? {};
     this.continueDeleting();
-    if (ours === undefined || ours === keyText) return;
+    if (ours === undefined) return undefined;
     if (value === null) this.#spellings.delete(ours, keyText);
-    else this.#spellings.add(ours, keyText);
+    else if (ours !== keyText) this.#spellings.add(ours, keyText);
+    return isSkipped ? 'kept' : 'replaced';
   }
 
   /**
    * Applies a parsed record. If records of this type can be deleted with a tombstone, returns Samsa's serialization of
-   * the key.
+   * the key, and whether the value was skipped.
    */
-  #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
+  #apply(
+    key: JsonObject,
+    value: JsonObject | null,
+    timestampMs: number,
+  ): { ours: string; isSkipped?: boolean } | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
     switch (key.keytype) {
       case 'SCHEMA': {
         if (!isInteger(key.version)) return undefined;
+        const previous = this.version(subject, key.version);
         if (value === null) this.#remove(subject, key.version);
         else if (excessOfRecord(subject, value) === undefined) {
           const stored = readSchemaValue(subject, key.version, value);
@@ -189,18 +198,21 @@ export class RegistryState {
         }
         // Messages may have the ID of a skipped schema, so it must not be given to another.
         else if (isInteger(value.id)) this.#noteId(contextOf(subject), value.id);
-        return schemaKey({ subject, version: key.version });
+        const isSkipped = value !== null && this.version(subject, key.version) === previous;
+        return { ours: schemaKey({ subject, version: key.version }), isSkipped };
       }
-      case 'CONFIG':
+      case 'CONFIG': {
+        const isSkipped = value !== null && excessOfRecord(subject, value) !== undefined;
         this.#aliases.delete(withoutAlias(this, subject), subject);
         if (value === null) this.configs.delete(subject);
-        else if (excessOfRecord(subject, value) === undefined) this.configs.set(subject, withoutEmpty(value));
+        else if (!isSkipped) this.configs.set(subject, withoutEmpty(value));
         if (withoutAlias(this, subject) !== subject) this.#aliases.add(withoutAlias(this, subject), subject);
-        return subjectKey('CONFIG', subject);
+        return { ours: subjectKey('CONFIG', subject), isSkipped };
+      }
       case 'MODE':
         if (typeof value?.mode === 'string') this.modes.set(subject, value.mode);
         else this.modes.delete(subject);
-        return subjectKey('MODE', subject);
+        return { ours: subjectKey('MODE', subject) };
       case 'CONTEXT':
         if (typeof key.context !== 'string') return undefined;
         this.#contextList = undefined;
@@ -208,7 +220,7 @@ export class RegistryState {
         else if (key.context !== DEFAULT_CONTEXT) this.contexts.add(key.context);
         if (!this.contexts.has(key.context)) this.#contextRanks.delete(key.context);
         else getOrInsert(this.#contextRanks, key.context, () => this.#appliedRecords);
-        return contextKey(key.context);
+        return { ours: contextKey(key.context) };
       case 'DELETE_SUBJECT':
         if (isInteger(value?.version)) this.#deletion = this.#deleteUpTo(subject, value.version);
         return undefined;
@@ -300,7 +312,7 @@ export function withoutAlias(state: RegistryState, subject: string): string {
 }
 
 /** Digests long keys, because each index would otherwise hold its own copy of every subject name. */
-function indexKey(key: string): string {
+export function indexKey(key: string): string {
   return key.length <= 256 ? key : digestKey(key);
 }
 

@@ -8,18 +8,11 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/const
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
-import type { ConsumedMessage } from '../../../client/messages.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
-import {
-  appendAt,
-  createSchemasTopic,
-  HIGHEST_IDS_KEY,
-  MAX_REGISTRY_BYTES,
-  readFrom,
-} from '../../../client/schemas-topic.ts';
+import { appendAt, createSchemasTopic, MAX_REGISTRY_BYTES, readFrom } from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
-import { ScanBudget } from '../../../common/records/scan-budget.ts';
+import { RegistryBudget } from './budget.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
 import { awaitTopicPropagation, checkCompacted, topicIdOf } from './topic.ts';
@@ -39,6 +32,8 @@ const RELOAD_BACKOFF_MS = 15_000;
 export interface Decision<T> {
   readonly records: readonly StoreRecord[];
   readonly result: T;
+  /** Whether the records may use the part of the budget that is reserved for deletions. */
+  readonly mayUseReserve?: boolean;
 }
 
 /** This many records are applied without a pause, so that an ordinary change is never seen in part. */
@@ -47,7 +42,7 @@ const ATOMIC_RECORDS = 8;
 interface Copy {
   readonly topicId: string;
   readonly state: RegistryState;
-  readonly budget: ScanBudget;
+  readonly budget: RegistryBudget;
   /** The next offset to read from the topic. */
   offset: number;
   /** Whether the topic has already been verified to be compacted. */
@@ -57,6 +52,7 @@ interface Copy {
 export class SchemaStore {
   readonly #place: TopicPartition;
   readonly #scheduler: Scheduler;
+  readonly #maxBytes: number;
   #copy: Copy | undefined;
   /**
    * Resolves when the current load of the topic finishes, even if the load fails. Undefined if no load is in progress.
@@ -65,9 +61,10 @@ export class SchemaStore {
   #tooLarge: { readonly topicId: string; readonly message: string; readonly untilMs: number } | undefined;
   readonly #changes = new Mutex();
 
-  constructor(topic: string, scheduler: Scheduler) {
+  constructor(topic: string, scheduler: Scheduler, maxBytes = MAX_REGISTRY_BYTES) {
     this.#place = { topic, partition: 0 };
     this.#scheduler = scheduler;
+    this.#maxBytes = maxBytes;
   }
 
   /**
@@ -120,13 +117,14 @@ export class SchemaStore {
         const offset = copy?.offset ?? 0;
         const decision = await (copy?.state ?? new RegistryState()).decide(decide);
         if (decision === undefined) continue;
-        const { records, result } = decision;
+        const { records, result, mayUseReserve } = decision;
         if (records.length === 0) return result;
         if (copy === undefined) await retrying(() => createSchemasTopic(cluster, topic));
         else {
           copy.isChecked ||= await retrying(() => checkCompacted(cluster, topic));
           if (offset === 0) await awaitTopicPropagation(cluster, topic);
           const isCurrent = copy === this.#copy && copy.offset === offset;
+          if (isCurrent) copy.budget.checkFits(records, mayUseReserve);
           if (isCurrent && (await retrying(() => appendAt(cluster, this.#place, offset, records)))) return result;
         }
         await this.#scheduler.slices().pause();
@@ -187,8 +185,7 @@ export class SchemaStore {
       throw new KafkaError('MESSAGE_TOO_LARGE', this.#tooLarge.message);
     const load = async (): Promise<void> => {
       const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
-      const advice = 'Write tombstones for the records that are not needed, and wait for compaction';
-      const budget = new ScanBudget(this.#place.topic, MAX_REGISTRY_BYTES, advice);
+      const budget = new RegistryBudget(this.#place.topic, this.#maxBytes);
       const copy = { topicId, state: new RegistryState(), budget, offset, isChecked: false };
       while (copy.offset < end) await this.#readMore(cluster, copy, true);
       this.#copy = copy;
@@ -230,7 +227,7 @@ export class SchemaStore {
         if (!copy.state.isDeleting) break;
         copy.state.continueDeleting();
       }
-      applyWithinBudget(copy, message);
+      copy.budget.apply(copy.state, message);
     }
     copy.offset = nextOffset;
     return true;
@@ -241,20 +238,6 @@ export class SchemaStore {
     if (failure !== undefined) throw failure;
     return found.get(partitionName(this.#place))!;
   }
-}
-
-/**
- * Every permanent deletion repeats the highest IDs of all contexts, and a mirror's source can add many contexts. Such a
- * value takes no memory unless it adds one, so it is charged only then.
- */
-function applyWithinBudget({ state, budget }: Copy, message: ConsumedMessage): void {
-  const key = message.key?.toString();
-  const isHighestIds = key === HIGHEST_IDS_KEY;
-  const contextCount = state.highestIds.size;
-  budget.spendOnJson(isHighestIds ? { ...message, value: null } : message);
-  if (key !== undefined) state.apply({ key, value: message.value?.toString() ?? null }, message.timestamp);
-  if (isHighestIds && state.highestIds.size > contextCount)
-    budget.spendOnJson({ key: null, value: message.value, headers: [] });
 }
 
 /**

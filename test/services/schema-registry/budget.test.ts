@@ -1,0 +1,116 @@
+/** Tests a registry that is full, with a small budget. */
+import { expect, onTestFinished, test } from 'vitest';
+import { clientConfig } from '../../../src/client/client-config.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { guidOf } from '../../../src/client/schema-content.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { deleteSubject, deleteVersion } from '../../../src/services/schema-registry/deletions.ts';
+import { updateConfig } from '../../../src/services/schema-registry/settings.ts';
+import { schemaKey, schemaRecord } from '../../../src/services/schema-registry/store/records.ts';
+import { SchemaStore } from '../../../src/services/schema-registry/store/store.ts';
+import { sharedRegistry } from './support.ts';
+
+const { broker } = await sharedRegistry();
+const FULL = { errorCode: 42_205, message: expect.stringMatching(/registry is full.*permanent=true/) };
+const text = (length: number) => '"int"'.padEnd(length);
+
+function setUp(maxKib = 256) {
+  const clock = new SystemClock();
+  const config = clientConfig(new Map([['bootstrap.servers', broker.bootstrapServers]]), () => '');
+  const cluster = new Cluster(config, { clock, random: systemRandom });
+  onTestFinished(() => cluster.close());
+  const scheduler = new Scheduler(clock);
+  const newStore = () => new SchemaStore('_schemas', scheduler, maxKib * 1024);
+  const store = newStore();
+  const add = (subject: string, length: number) => {
+    const content = { schemaType: 'AVRO', schema: text(length), references: [] };
+    const stored = { ...content, subject, version: 1, id: 1, guid: guidOf(content), deleted: false };
+    return store.change(cluster, () => ({ records: [schemaRecord(stored)], result: undefined }));
+  };
+  return {
+    add,
+    /** Adds subjects until one is refused, and returns their names. */
+    async fill(prefix: string, length: number) {
+      for (const subjects: string[] = []; ; ) {
+        const subject = `${prefix}${subjects.length}`;
+        const failure = await add(subject, length).catch((error: unknown) => error);
+        if (failure === undefined) subjects.push(subject);
+        else {
+          expect(failure).toMatchObject(FULL);
+          return subjects;
+        }
+      }
+    },
+    configure: (alias: string) => store.change(cluster, (state) => updateConfig(state, 's', { alias })),
+    deleteSubject: (subject: string, isPermanent: boolean) =>
+      store.change(cluster, (state) => scheduler.slices().run(deleteSubject(state, subject, isPermanent))),
+    deleteVersion: (subject: string, isPermanent: boolean) =>
+      store.change(cluster, (state) => scheduler.slices().run(deleteVersion(state, subject, 1, isPermanent))),
+    /** Reads the subjects as a restarted broker would. */
+    load: async () => (await newStore().read(cluster)).subjects(),
+  };
+}
+
+test('a write that would exceed the budget is refused, and the topic can still be loaded', async () => {
+  const { fill, configure, load } = setUp();
+  const subjects = await fill('s', 20_000);
+  expect(subjects).toHaveLength(11);
+  await expect(configure(text(30_000))).rejects.toMatchObject(FULL);
+  expect(await load()).toEqual(subjects);
+});
+
+test.for([
+  ['deleteSubject', 5],
+  ['deleteVersion', 5],
+  ['deleteVersion', 5000],
+] as const)('%s empties a full registry of %i-byte schemas, and frees the space at once', async ([how, length]) => {
+  const registry = setUp(32);
+  await registry.add('first', 5);
+  const subjects = await registry.fill('a', length);
+  for (const isPermanent of [false, true]) for (const subject of subjects) await registry[how](subject, isPermanent);
+  const added = await registry.fill('b', length);
+  expect(added).toHaveLength(subjects.length);
+  expect(await registry.load()).toEqual(['first', ...added]);
+});
+
+test('a full registry can soft-delete a version whose record grows when it is rewritten', async () => {
+  const { add, fill, deleteVersion } = setUp(128);
+  await add('first', 5);
+  await broker.produce('_schemas', {
+    key: '{"keytype":"SCHEMA","subject":"old","version":1}',
+    value: JSON.stringify({ id: 2, schema: text(2000) }),
+  });
+  await fill('s', 5);
+  expect(await deleteVersion('old', false)).toBe(1);
+});
+
+test('rewriting a config does not fill the registry', async () => {
+  const { configure, load } = setUp();
+  for (let at = 0; at < 30; at++) await configure(text(15_000 + at));
+  expect(await load()).toEqual([]);
+});
+
+test.for([
+  ['is not JSON', 'x'],
+  ['has no ID', '{}'],
+])('a record that %s does not free the space of the version that it fails to replace', async ([, value]) => {
+  const { add, fill } = setUp();
+  await fill('s', 20_000);
+  await broker.produce('_schemas', { key: schemaKey({ subject: 's0', version: 1 }), value: value! });
+  await expect(add('more', 20_000)).rejects.toMatchObject(FULL);
+});
+
+test('the highest ID of a context stays charged after its schemas are deleted', async () => {
+  const { add, load } = setUp();
+  await add('first', 5);
+  const keys = Array.from({ length: 30 }, (_, at) =>
+    schemaKey({ subject: `:.${at}${'c'.repeat(10_000)}:s`, version: 1 }),
+  );
+  await broker.produce(
+    '_schemas',
+    keys.flatMap((key) => ['{"id":1,"schema":""}', null].map((value) => ({ key, value }))),
+  );
+  await expect(load()).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+});
