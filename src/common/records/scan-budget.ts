@@ -49,11 +49,16 @@ export class ScanBudget {
   /** @throws MESSAGE_TOO_LARGE once the budget is exceeded */
   spend(records: Iterable<Pick<Record, 'key' | 'value' | 'headers'>>): void {
     for (const { key, value, headers } of records) {
-      this.#spentBytes += OBJECT_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
       for (const header of headers) this.#spentBytes += OBJECT_BYTES + header.key.length + (header.value?.length ?? 0);
-      if (this.#spentBytes <= this.#maxBytes) continue;
-      const excess = `${this.#topic} has more than ${this.#maxBytes / 1024 ** 2} MiB of records after decompression`;
-      throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. ${this.#advice}`);
+      this.spendBytes(OBJECT_BYTES + (key?.length ?? 0) + (value?.length ?? 0));
     }
+  }
+
+  /** @throws MESSAGE_TOO_LARGE once the budget is exceeded */
+  spendBytes(bytes: number): void {
+    this.#spentBytes += bytes;
+    if (this.#spentBytes <= this.#maxBytes) return;
+    const excess = `${this.#topic} has more than ${this.#maxBytes / 1024 ** 2} MiB of records after decompression`;
+    throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. ${this.#advice}`);
   }
 }

@@ -3,16 +3,19 @@ import { expect, onTestFinished, test } from 'vitest';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { guidOf } from '../../../src/client/schema-content.ts';
+import { highestIdsRecord } from '../../../src/client/schemas-topic.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { deleteSubject, deleteVersion } from '../../../src/services/schema-registry/deletions.ts';
 import { updateConfig } from '../../../src/services/schema-registry/settings.ts';
-import { schemaKey, schemaRecord } from '../../../src/services/schema-registry/store/records.ts';
+import { RegistryBudget } from '../../../src/services/schema-registry/store/budget.ts';
+import { type StoreRecord, schemaKey, schemaRecord } from '../../../src/services/schema-registry/store/records.ts';
+import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 import { SchemaStore } from '../../../src/services/schema-registry/store/store.ts';
-import { sharedRegistry } from './support.ts';
+import { avro, sharedRegistry } from './support.ts';
 
-const { broker } = await sharedRegistry();
+const { broker, ask } = await sharedRegistry();
 const FULL = { errorCode: 42_205, message: expect.stringMatching(/registry is full.*permanent=true/) };
 const text = (length: number) => '"int"'.padEnd(length);
 
@@ -113,4 +116,43 @@ test('the highest ID of a context stays charged after its schemas are deleted', 
     keys.flatMap((key) => ['{"id":1,"schema":""}', null].map((value) => ({ key, value }))),
   );
   await expect(load()).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+});
+
+/** Applies the records, and returns the bytes that a refusal reports as used. */
+function chargeOf(records: readonly StoreRecord[]): number {
+  const [state, budget] = [new RegistryState(), new RegistryBudget('_schemas', 256 * 1024)];
+  for (const { key, value } of records) {
+    const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) };
+    budget.apply(state, { ...bytes, topic: '_schemas', partition: 0, offset: 0, headers: [], timestamp: 0 });
+  }
+  try {
+    budget.checkFits([{ key: '{}', value: text(256 * 1024) }]);
+  } catch (refusal) {
+    return Number(/it uses (\d+)/.exec(String(refusal))![1]);
+  }
+  return expect.unreachable();
+}
+
+const put = (subject: string) => ({ key: schemaKey({ subject, version: 1 }), value: '{"id":1,"schema":""}' });
+const remove = (subject: string, value: string | null = null) => ({ ...put(subject), value });
+const highestIds = (...contexts: string[]) => highestIdsRecord(new Map(contexts.map((each) => [each, 1])));
+
+test('compaction of the schemas that named a context does not change the charge', () => {
+  const kept = [put(':.a:s'), put(':.b:s'), highestIds('.a', '.b', '.c')];
+  expect(chargeOf(kept)).toBe(chargeOf([put(':.c:s'), ...kept, remove(':.c:s')]));
+});
+
+test('the charge for a context does not depend on the subject that named it first', () => {
+  const long = `:.a:${'s'.repeat(500)}`;
+  const kept = [put(long), highestIds('.a'), remove(long)];
+  expect(chargeOf(kept)).toBe(chargeOf([put(':.a:s'), remove(':.a:s'), ...kept]));
+});
+
+test("an empty value, which is Karapace's tombstone, frees as much as a null value", () => {
+  expect(chargeOf([put('s'), remove('s', '')])).toBe(chargeOf([put('s'), remove('s')]));
+});
+
+test('a subject whose record could be neither read nor deleted is refused', async () => {
+  await ask('PUT /config/a', { alias: '"'.repeat(9000) });
+  expect((await ask('POST /subjects/a/versions', avro(['id']))).body).toMatchObject({ error_code: 42_208 });
 });

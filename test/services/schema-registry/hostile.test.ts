@@ -1,5 +1,6 @@
 /** Tests malicious requests, schemas and values, as well as values that are easily corrupted during conversion. */
 import { expect, test } from 'vitest';
+import { highestIdsRecord } from '../../../src/client/schemas-topic.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -113,7 +114,7 @@ test('records that are produced to the topic directly cannot make the registry e
   expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
 });
 
-/** Counts as 6 MiB, because each of its JSON values counts as 64 bytes. */
+/** Counts as 6 MiB if it is charged, because each of its JSON values counts as 64 bytes. */
 const highestIds = (context: string, id: number) => ({
   key: '{"keytype":"NOOP","magic":0}',
   value: JSON.stringify({ highestIds: { [context]: id }, padding: Array(99_000).fill(0) }),
@@ -127,7 +128,10 @@ test('highest IDs that are only raised or rewritten do not fill the registry', a
 
 test('highest IDs of new contexts count toward the limit of the registry', async () => {
   await register('a', avro(['id']));
-  for (let at = 1; at <= 25; at++) await broker.produce('_schemas', highestIds(`.${at}`, 1));
+  // Unknown records count in full, so these leave about 3 MiB.
+  for (let at = 1; at <= 20; at++) await broker.produce('_schemas', { ...highestIds('.', 1), key: '{}' });
+  expect((await ask('GET /subjects')).body).toEqual(['a']);
+  await broker.produce('_schemas', highestIdsRecord(new Map(times(45_000, (at) => [`.${at}`, 1]))));
   expect((await ask('GET /subjects')).body.message).toMatch(/_schemas has more than 128 MiB of records/);
 });
 

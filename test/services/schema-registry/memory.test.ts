@@ -56,6 +56,16 @@ test('a small version with its own ID takes less than 600 bytes', () => {
   expect((heapBytes() - before) / state.versions('s').length).toBeLessThan(600);
 });
 
+test('the highest ID of a context does not keep the name of a deleted subject in memory', () => {
+  const state = new RegistryState();
+  const before = heapBytes();
+  for (let at = 0; at < 500; at++) {
+    const key = schemaKey({ subject: `:.a-long-context-name-${at}:${'s'.repeat(15_000)}`, version: 1 });
+    for (const value of [record(1).value, null]) state.apply({ key, value }, 0);
+  }
+  expect((heapBytes() - before) / state.highestIds.size).toBeLessThan(3000);
+});
+
 test('versions that share an ID are found until the last one is removed', () => {
   const state = new RegistryState();
   const after = (version: number, value: string | null) => {

@@ -30,25 +30,22 @@ export class RegistryBudget {
       this.#scan.spendOnJson(message);
       return;
     }
-    const record = { key: message.key.toString(), value: message.value?.toString() ?? null };
-    const contextCount = state.highestIds.size;
+    // Karapace uses an empty value as a tombstone.
+    const record = { key: message.key.toString(), value: message.value?.toString() || null };
+    const { highestIdsBytes } = state;
     const outcome = state.apply(record, message.timestamp);
-    const addsContext = state.highestIds.size > contextCount;
-    if (outcome === undefined) {
-      if (addsContext || !isDeletionRecord(record)) this.#scan.spendOnJson(message);
-      return;
-    }
     const key = indexKey(record.key);
     if (outcome === 'replaced') {
       this.#scan.refund(this.#refunds.get(key) ?? 0);
       this.#refunds.delete(key);
     }
-    if (record.value === null) return;
+    // The highest ID of a context outlives its schemas. It is charged by itself, because compaction changes which
+    // record names the context first, and a reload must not be charged more than the running registry was.
+    this.#scan.spendBytes(state.highestIdsBytes - highestIdsBytes);
+    if (outcome === undefined ? isDeletionRecord(record) : record.value === null) return;
     const before = this.#scan.spentBytes;
     this.#scan.spendOnJson(message);
-    // The highest ID of a context outlives its schemas, so the key that names a new context is never refunded.
-    const keptBytes = addsContext ? jsonRecordBytes({ key: message.key, value: null }) : 0;
-    this.#refunds.set(key, (this.#refunds.get(key) ?? 0) + this.#scan.spentBytes - before - keptBytes);
+    if (outcome !== undefined) this.#refunds.set(key, (this.#refunds.get(key) ?? 0) + this.#scan.spentBytes - before);
   }
 
   /** Throws OPERATION_NOT_PERMITTED if the registry's own records would exceed the budget. */
@@ -67,7 +64,7 @@ export class RegistryBudget {
   }
 }
 
-/** Whether deletions write this kind of record. It takes no memory, unless it adds the highest ID of a context. */
+/** Whether deletions write this kind of record. The state does not hold such records. */
 function isDeletionRecord({ key, value }: StoreRecord): boolean {
   return value === null || key === HIGHEST_IDS_KEY || key.startsWith('{"keytype":"DELETE_SUBJECT",');
 }

@@ -10,6 +10,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { digestKey, type IntegerKey, integerKey, MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { OBJECT_BYTES } from '../../../common/records/scan-budget.ts';
 import { RegistryError } from '../errors.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher, splitSubject } from '../subjects.ts';
 import { contextKey, readSchemaValue, type SchemaVersion, type StoreRecord, schemaKey, subjectKey } from './records.ts';
@@ -49,6 +50,7 @@ export class RegistryState {
    */
   readonly #spellings = new Index<string>();
   #appliedRecords = 0;
+  #highestIdsBytes = 0;
   /** The rest of a DELETE_SUBJECT or CLEAR_SUBJECT record. Yields the work that each of its parts took. */
   #deletion: Generator<number, void> | undefined;
 
@@ -142,6 +144,11 @@ export class RegistryState {
     return [...this.#spellings.get(key), key];
   }
 
+  /** The estimated size of `highestIds`, which never shrinks. */
+  get highestIdsBytes(): number {
+    return this.#highestIdsBytes;
+  }
+
   /** Whether the last record deletes so much that it has been applied only in part. */
   get isDeleting(): boolean {
     return this.#deletion !== undefined;
@@ -162,7 +169,7 @@ export class RegistryState {
    */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): 'replaced' | 'kept' | undefined {
     while (this.isDeleting) this.continueDeleting();
-    // Skip keys that are too long to use in a map. No registry accepts a subject this long.
+    // Skip keys that are too long to use in a map. The store refuses to write them.
     if (keyText.length > MAX_KEY_LENGTH) return undefined;
     const key = parseObject(keyText);
     // Karapace uses an empty value as a tombstone.
@@ -294,7 +301,11 @@ export class RegistryState {
   }
 
   #noteId(context: string, id: number): void {
-    this.highestIds.set(context, Math.max(id, this.highestIds.get(context) ?? 0));
+    const highest = this.highestIds.get(context);
+    if (highest === undefined) this.#highestIdsBytes += 2 * OBJECT_BYTES + Buffer.byteLength(context);
+    // Copy a new name, because a slice keeps the whole subject in memory. JSON preserves unpaired surrogates.
+    const name: string = highest === undefined ? JSON.parse(JSON.stringify(context)) : context;
+    this.highestIds.set(name, Math.max(id, highest ?? 0));
   }
 }
 

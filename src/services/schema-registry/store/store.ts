@@ -12,6 +12,8 @@ import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { appendAt, createSchemasTopic, MAX_REGISTRY_BYTES, readFrom } from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
+import { RegistryError } from '../errors.ts';
 import { RegistryBudget } from './budget.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
@@ -119,6 +121,7 @@ export class SchemaStore {
         if (decision === undefined) continue;
         const { records, result, mayUseReserve } = decision;
         if (records.length === 0) return result;
+        checkKeys(records);
         if (copy === undefined) await retrying(() => createSchemasTopic(cluster, topic));
         else {
           copy.isChecked ||= await retrying(() => checkCompacted(cluster, topic));
@@ -238,6 +241,13 @@ export class SchemaStore {
     if (failure !== undefined) throw failure;
     return found.get(partitionName(this.#place))!;
   }
+}
+
+/** The state skips a record with a longer key, so it would use up the budget and could never be deleted. */
+function checkKeys(records: readonly StoreRecord[]): void {
+  if (records.every(({ key, value }) => value === null || key.length <= MAX_KEY_LENGTH)) return;
+  const why = `The subject is too long: the key of its record can have at most ${MAX_KEY_LENGTH} characters`;
+  throw new RegistryError('INVALID_SUBJECT', why);
 }
 
 /**
