@@ -10,7 +10,8 @@ describe('NameCache', () => {
       fc.property(fc.array(words, { maxLength: 50 }), (all) => {
         for (const word of [...all, ...all]) {
           const bytes = Buffer.from(`<${word}>`);
-          const expected = bytes.toString('utf8', 1, bytes.length - 1);
+          // Ten graphemes can exceed the limit of 64 bytes.
+          const expected = Buffer.byteLength(word) > 64 ? undefined : word;
           expect(names.utf8(bytes, 1, bytes.length - 1)).toBe(expected);
         }
       }),
