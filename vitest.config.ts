@@ -42,7 +42,10 @@ export default defineConfig({
     exclude: process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : [],
     // Worker threads run the built code, even when everything else runs from source.
     globalSetup: ['scripts/ensure-built.mjs'],
-    setupFiles: process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : [],
+    setupFiles: [
+      'test/support/property-seed.ts',
+      ...(process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : []),
+    ],
     // The build disables this warning too, but tests load the AWS SDK from node_modules.
     env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
     // Processes, not threads: tests send signals and load native modules.

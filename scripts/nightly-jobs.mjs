@@ -9,6 +9,7 @@ const ON_DISKS = ['test/broker/', 'test/admin/backup/', 'test/simulation/'];
 /** The jobs by name: `args` is the script and its arguments, and `needs` is as in `compat-tests/suites.mjs`. */
 export const nightlyJobs = new Map([
   ['long', { args: ['scripts/test.mjs', '--long'] }],
+  ['properties', { args: ['scripts/test.mjs', '--properties'] }],
   ['newest-node', { args: ['scripts/newest-node.mjs'] }],
   ['fuzz', { args: ['scripts/fuzz.mjs'] }],
   ...Object.entries(simulations).map(([name, { seeds }]) => [

@@ -3,9 +3,10 @@
  * to vitest: `npm test -- test/broker/log`.
  *
  * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`). `npm test -- --disk windows`
- * selects a disk profile (`test/support/disk-profiles/profiles.ts`).
+ * selects a disk profile (`test/support/disk-profiles/profiles.ts`). `npm test -- --properties` runs the property-based tests with a new seed.
  */
 import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -23,7 +24,11 @@ const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'co
 const isLong = process.argv[2] === '--long';
 const args = process.argv.slice(isLong ? 3 : 2);
 if (args[0] === '--disk') [, process.env.SAMSA_TEST_DISK] = args.splice(0, 2);
-const files = isLong && args.every((arg) => arg.startsWith('-')) ? longTests() : [];
+const files = isLong && args.every((arg) => arg.startsWith('-')) ? testsWith(/\btags:/) : [];
+if (args[0] === '--properties') {
+  args.splice(0, 1, ...testsWith(/'fast-check'/));
+  process.env.PROPERTY_SEED ??= String(randomInt(2 ** 31));
+}
 const temporary = process.platform === 'win32' ? { TEMP: folder } : { TMPDIR: folder };
 const run = spawnSync(process.execPath, [vitest, 'run', ...reporters, ...files, ...args], {
   cwd: root,
@@ -51,14 +56,14 @@ function inMemory() {
 }
 
 /**
- * Returns the test files that contain long-running tests. The other files are left out, because vitest would load them
- * only to skip all of their tests.
+ * Returns the test files whose source matches. Leaving out the others saves vitest from loading them only to skip all of
+ * their tests.
  */
-function longTests() {
+function testsWith(pattern) {
   return readdirSync(join(root, 'test'), { recursive: true })
     .filter((name) => name.endsWith('.test.ts'))
     .map((name) => join('test', name))
-    .filter((path) => /\btags:/.test(readFileSync(join(root, path), 'utf8')));
+    .filter((path) => pattern.test(readFileSync(join(root, path), 'utf8')));
 }
 
 function readCounts() {
