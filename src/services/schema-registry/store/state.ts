@@ -303,8 +303,8 @@ export class RegistryState {
   #noteId(context: string, id: number): void {
     const highest = this.highestIds.get(context);
     if (highest === undefined) this.#highestIdsBytes += 2 * OBJECT_BYTES + Buffer.byteLength(context);
-    // Copy a new name, because a slice keeps the whole subject in memory. JSON preserves unpaired surrogates.
-    const name: string = highest === undefined ? JSON.parse(JSON.stringify(context)) : context;
+    // Copy a new name, because a slice keeps the whole subject in memory. UTF-16 preserves unpaired surrogates.
+    const name = highest === undefined ? Buffer.from(context, 'utf16le').toString('utf16le') : context;
     this.highestIds.set(name, Math.max(id, highest ?? 0));
   }
 }
