@@ -148,6 +148,10 @@ test('the charge for a context does not depend on the subject that named it firs
   expect(chargeOf(kept)).toBe(chargeOf([put(':.a:s'), remove(':.a:s'), ...kept]));
 });
 
+test('the highest IDs are charged once, also if their key has no magic number', () => {
+  expect(chargeOf([{ ...highestIds('.a'), key: '{"keytype":"NOOP"}' }])).toBe(chargeOf([highestIds('.a')]));
+});
+
 test("an empty value, which is Karapace's tombstone, frees as much as a null value", () => {
   expect(chargeOf([put('s'), remove('s', '')])).toBe(chargeOf([put('s'), remove('s')]));
 });

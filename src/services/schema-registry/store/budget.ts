@@ -3,7 +3,6 @@
  * compaction, which needs a segment roll, and therefore a write that a full registry would refuse.
  */
 import type { ConsumedMessage } from '../../../client/messages.ts';
-import { HIGHEST_IDS_KEY } from '../../../client/schemas-topic.ts';
 import { jsonRecordBytes, ScanBudget } from '../../../common/records/scan-budget.ts';
 import { RegistryError } from '../errors.ts';
 import type { StoreRecord } from './records.ts';
@@ -66,5 +65,5 @@ export class RegistryBudget {
 
 /** Whether deletions write this kind of record. The state does not hold such records. */
 function isDeletionRecord({ key, value }: StoreRecord): boolean {
-  return value === null || key === HIGHEST_IDS_KEY || key.startsWith('{"keytype":"DELETE_SUBJECT",');
+  return value === null || /^\{"keytype":"(?:NOOP|DELETE_SUBJECT)"[,}]/.test(key);
 }
