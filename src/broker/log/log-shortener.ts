@@ -247,7 +247,7 @@ export class LogShortener {
     log.updateConfig(config);
   }
 
-  async deleteOldSegments(): Promise<number> {
+  async deleteOldSegments(resumeAppends: () => void): Promise<number> {
     const log = this.#log;
     const { config, logStartOffset, logEndOffset, highWatermark } = log;
     const nowMs = expiryNow(this.#options);
@@ -258,10 +258,11 @@ export class LogShortener {
     if (deletable.length === log.segments.size) await log.roll(log.logEndOffset);
     const kept = log.segments.higher(deletable.at(-1)!.baseOffset)![0];
     this.incrementLogStartOffset(Math.min(kept, log.highWatermark));
+    resumeAppends();
     return this.removeOldest(deletable, limits);
   }
 
-  /** Removes the oldest segments without changing the log start offset. */
+  /** Removes the oldest segments without changing the log start offset. Appends may run meanwhile. */
   async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;

@@ -35,7 +35,7 @@ import type { Segment } from './segments/segment.ts';
 import { renameDirectory } from './segments/segment-files.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
 import type { Searcher } from './time-searches.ts';
-import { WorkQueue } from './work-queue.ts';
+import { type Exclusive, WorkQueue } from './work-queue.ts';
 
 export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
 export type { TransactionRules } from './appends/producer-checks.ts';
@@ -89,6 +89,7 @@ export class Log {
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
+    this.#queue = new WorkQueue<PendingAppend>((appends) => this.#appender.appendAll(appends), writes.schedule);
     this.#appender = new Appender(
       this.#state,
       options.clock,
@@ -96,11 +97,10 @@ export class Log {
       options.diskSpace,
       options.mirrorLimits,
       (...late) => this.#prepare(...late, true),
-      (task) => this.#queue.push(task),
+      this.#queue,
     );
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
-    this.#queue = new WorkQueue<PendingAppend>((appends) => this.#appender.appendAll(appends), writes.schedule);
   }
 
   get directory(): string {
@@ -451,7 +451,10 @@ export class Log {
 
   /** Makes the log start offset durable. Rejects with KAFKA_STORAGE_ERROR, but stays online, if the disk is full. */
   async saveManifest(): Promise<void> {
-    const save = async () => this.#successor ?? (await this.#state.saveStart());
+    const save: Exclusive<Log | boolean> = async (resumeAppends) => {
+      resumeAppends();
+      return this.#successor ?? this.#state.saveStart();
+    };
     const outcome = this.#successor ?? (await this.#alone('write the manifest of', save));
     if (outcome instanceof Log) return outcome.saveManifest();
     if (outcome) return;
@@ -636,12 +639,12 @@ export class Log {
     this.#state.takeOffline();
   }
 
-  async #alone<T>(what: string, run: () => Promise<T>, mayRun = () => !this.isClosed): Promise<T> {
+  async #alone<T>(what: string, run: Exclusive<T>, mayRun = () => !this.isClosed): Promise<T> {
     if (!mayRun()) throw this.#state.refusal();
-    return this.#queue.alone(async () => {
+    return this.#queue.alone(async (resumeAppends) => {
       if (!mayRun()) throw this.#state.refusal();
       try {
-        return await run();
+        return await run(resumeAppends);
       } catch (error) {
         throw this.#state.fail(error, what);
       }

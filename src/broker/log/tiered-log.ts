@@ -14,9 +14,10 @@ import type { LocalStart, RemotePart } from './remote-part.ts';
 import { segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
 import { type AbortedCollector, collectAborted } from './segments/transaction-index.ts';
+import type { Exclusive } from './work-queue.ts';
 
 /** Runs an operation exclusively in the log's queue. */
-type Alone = <T>(what: string, run: () => Promise<T>) => Promise<T>;
+type Alone = <T>(what: string, run: Exclusive<T>) => Promise<T>;
 
 /** A segment that no longer accepts appends. */
 export interface SealedSegment {
@@ -195,7 +196,7 @@ export class TieredLog {
    */
   deleteOldSegments(mayRoll: boolean): Promise<number> {
     if (this.#state.config.tiering?.isCopying === true) return this.#mutex.run(() => this.#deleteCopied(mayRoll));
-    return this.#alone('delete old segments of', () => this.#shortener.deleteOldSegments());
+    return this.#alone('delete old segments of', (resumeAppends) => this.#shortener.deleteOldSegments(resumeAppends));
   }
 
   /**
@@ -222,8 +223,9 @@ export class TieredLog {
     const deletable = due.filter((segment) => endOf(segment) <= copiedUntil);
     if (deletable.length === 0 || !isUnchanged()) return 0;
     await this.settleAt(endOf(deletable.at(-1)!));
-    return this.#alone('delete old segments of', async () =>
-      isUnchanged() ? this.#shortener.removeOldest(deletable, limits) : 0,
-    );
+    return this.#alone('delete old segments of', async (resumeAppends) => {
+      resumeAppends();
+      return isUnchanged() ? this.#shortener.removeOldest(deletable, limits) : 0;
+    });
   }
 }

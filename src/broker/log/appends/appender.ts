@@ -13,7 +13,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
-import type { Task } from '../work-queue.ts';
+import type { WorkQueue } from '../work-queue.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
@@ -103,6 +103,8 @@ function producerIdOf({ records }: PendingAppend): number | undefined {
 /** Starts preparing batches that have turned out to need it. Returns `undefined` if the log has no executor. */
 type PrepareLate = (records: Buffer, origin: AppendOrigin, sender: AppendListener) => Preparation | undefined;
 
+type Queue = Pick<WorkQueue<PendingAppend>, 'push' | 'afterChange'>;
+
 /** An append that has been validated and assigned offsets, and is waiting to be written. */
 interface StagedAppend {
   readonly pending: PendingAppend;
@@ -127,6 +129,7 @@ export class Appender {
   readonly #diskSpace: DiskSpace | undefined;
   readonly #mirrorLimits: MirrorLimits | undefined;
   readonly #prepareLate: PrepareLate;
+  readonly #queue: Queue;
   #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
@@ -139,13 +142,14 @@ export class Appender {
     diskSpace: DiskSpace | undefined,
     mirrorLimits: MirrorLimits | undefined,
     prepareLate: PrepareLate,
-    enqueue: (task: Task) => void,
+    queue: Queue,
   ) {
     this.waiting = new WaitingAppends({
       appendAll: (appends) => this.appendAll(appends),
       isObsolete: (append) => log.life !== 'open' || this.#isFenced(append),
-      enqueue,
+      enqueue: (task) => queue.push(task),
     });
+    this.#queue = queue;
     this.#prepareLate = prepareLate;
     this.#mirrorLimits = mirrorLimits;
     this.#log = log;
@@ -523,7 +527,9 @@ export class Appender {
   }
 
   #rollFor(rest: PendingAppend[]): Promise<void> | undefined {
-    return this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest);
+    return this.#queue.afterChange(() =>
+      this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest),
+    );
   }
 
   /**

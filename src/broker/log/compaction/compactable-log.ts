@@ -3,6 +3,7 @@ import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
 import { Segment } from '../segments/segment.ts';
 import { abortedSlices } from '../segments/transaction-index.ts';
+import type { Exclusive } from '../work-queue.ts';
 
 const PRODUCERS_PER_SLICE = 2048;
 
@@ -14,13 +15,10 @@ export class CompactionAborted extends Error {
 
 export class CompactableLog {
   readonly #state: LogState;
-  readonly #alone: (run: () => Promise<void>) => Promise<void>;
+  readonly #alone: (run: Exclusive<void>) => Promise<void>;
 
-  /**
-   * @param alone runs a function exclusively in the log's queue, so that no other operation on the log runs at the same
-   * time
-   */
-  constructor(state: LogState, alone: (run: () => Promise<void>) => Promise<void>) {
+  /** @param alone runs a change exclusively in the log's queue */
+  constructor(state: LogState, alone: (run: Exclusive<void>) => Promise<void>) {
     this.#state = state;
     this.#alone = alone;
   }
@@ -140,7 +138,8 @@ export class CompactableLog {
   /** Replaces `old` with `cleaned`. Throws `CompactionAborted` if the old segments are no longer in the log. */
   async replace(cleaned: Segment, old: readonly Segment[], check: () => void): Promise<void> {
     let aborted: unknown;
-    await this.#alone(async () => {
+    await this.#alone(async (resumeAppends) => {
+      resumeAppends();
       // An error that escaped from the log's queue would fail the log, although nothing has changed yet.
       try {
         check();
