@@ -60,6 +60,18 @@ describe('a consumer group', () => {
     expect(owner!.assignment!.topicPartitions[0]!.partitions).toHaveLength(250);
   });
 
+  it.each<[string, (fixture: ConsumerFixture) => Promise<unknown>]>([
+    ['changes its own subscription', (fixture) => fixture.beat('a', 2, { subscribedTopicNames: ['orders', 'other'] })],
+    [
+      'subscribes to other topics than a new member',
+      (fixture) => Promise.all([fixture.enter('b', { subscribedTopicNames: ['other'] }), fixture.beat('a', 2)]),
+    ],
+  ])('computes a large assignment in the background if the only owner %s', async (_, change) => {
+    const fixture = await ConsumerFixture.start({ orders: 1000, other: 1 });
+    await fixture.enter('a');
+    expect([await change(fixture)].flat().at(-1)).toMatchObject({ memberEpoch: 2 });
+  });
+
   it('assigns a partition to its new owner only after the previous owner has confirmed that it released the partition', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');

@@ -49,9 +49,9 @@ export function consumerAssigning(
     },
     // The next heartbeat may be seconds away. Its sender would reconcile to the outdated target, and need another round.
     onOutdated: () => state.timers.schedule(`reassign-${groupId}`, 0, () => reassign(state, groupId)),
-    // In a burst of joins, the first member has every partition that the others wait for.
-    isUrgent: () => isOnlyOwner(next),
-    isCheap: (spec) => spec.members.size * spec.partitionCounts.size + sizeOf(spec) <= MAX_URGENT_WORK,
+    // In a burst of joins, the first member has every partition that the others wait for. If it reconciled to an
+    // outdated target, they would all wait for another round.
+    isUrgent: () => next.group.roster().numMembers > 1 && isOnlyOwner(next) && isCheap(state, next),
   };
 }
 
@@ -60,6 +60,22 @@ function isOnlyOwner({ group, member: { current } }: NextGroup<ConsumerMember, C
     [...topics.values()].reduce((sum, { size }) => sum + size, 0);
   const numOwned = count(current.assigned) + count(current.revoking);
   return numOwned > 0 && numOwned === count(group.roster().owners);
+}
+
+/** Whether all members have the same subscription, so that the assignor takes linear time, and the group is not huge. */
+function isCheap(state: GroupState, { group, member }: NextGroup<ConsumerMember, ConsumerGroup>): boolean {
+  const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = member.subscription;
+  // Equal lists of names share one array, unless this heartbeat has just changed the subscription.
+  for (const { subscription } of group.members.values()) {
+    if (subscription.subscribedTopicNames !== names || subscription.subscribedTopicRegex !== pattern) return false;
+  }
+  const image = state.image();
+  const { numMembers } = group.roster();
+  let work = numMembers;
+  for (const id of topicIdsOf(image, group.patterns, member.subscription)) {
+    work += numMembers + image.topicsById.get(id)!.partitions.size;
+  }
+  return work <= MAX_URGENT_WORK;
 }
 
 function reassign(state: GroupState, groupId: string): GroupWrite<void> {

@@ -41,10 +41,8 @@ export interface Assigning<M extends ModernMember, Spec> {
   plan(members: ReadonlyMap<string, M>): { assignor: Job<Spec, GroupAssignment>; spec: Spec; size: number };
   /** Called if the group epoch advanced during a background computation. By default, the next heartbeat restarts it. */
   onOutdated?(): void;
-  /** Whether the whole group would wait for another round if this member reconciled to an outdated target. */
+  /** Whether the assignment is computed synchronously, even if the group is larger than `MAX_INLINE_SIZE`. */
   isUrgent?(): boolean;
-  /** Whether an urgent assignment is cheap enough to be computed synchronously. */
-  isCheap?(spec: Spec): boolean;
 }
 
 export function nextMembers<M extends ModernMember>({
@@ -73,8 +71,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
   const last = { epoch: assignmentEpoch, assignment: group.target(replacedId ?? member.memberId) };
   const key = `assignment-${group.groupId}`;
   if (assignmentEpoch >= epoch) return last;
-  const [isRunning, isUrgent] = [state.background.isRunning(key), assigning.isUrgent?.()];
-  if (isRunning && !isUrgent) return last;
+  const isUrgent = assigning.isUrgent?.() ?? false;
+  if (state.background.isRunning(key) && !isUrgent) return last;
   const intervalMs = assignedAtMs === 0 ? 0 : assigning.intervalMs();
   // Use the absolute value, because the stored time can be in the future if the clock has jumped back or if the
   // previous coordinator's clock was ahead.
@@ -83,12 +81,11 @@ export function updatedTarget<M extends ModernMember, Spec>(
   const { assignor, spec, size } = assigning.plan(members);
   // The first assignment is always computed synchronously, because the joining member must be given an epoch greater
   // than 0.
-  if (assignmentEpoch < 1 || size <= MAX_INLINE_SIZE || (isUrgent && assigning.isCheap?.(spec))) {
+  if (assignmentEpoch < 1 || size <= MAX_INLINE_SIZE || isUrgent) {
     const result = runToEnd(assignor.run(spec));
     records.push(...targetRecords(state, group, epoch, result, members));
     return { epoch, assignment: result.get(member.memberId) ?? last.assignment };
   }
-  if (isRunning) return last;
   state.background.run(key, assignor, spec, (result) => {
     const current = assigning.find();
     if (current !== undefined && current.epochs().epoch > epoch) assigning.onOutdated?.();
