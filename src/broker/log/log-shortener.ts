@@ -1,6 +1,6 @@
 /**
  * Removes records from either end of a log, for truncation, for retention, or when the log start offset advances. These
- * operations run in the log's queue, with exclusive access to the log.
+ * operations run exclusively in the log's queue, except that appends continue while old segments are removed.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ProducerState } from './appends/producer-state.ts';
@@ -266,13 +266,8 @@ export class LogShortener {
   async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
-    // Flushes skip removed segments. If a power failure undid the removal of an unflushed segment, recovery would
-    // truncate the log at its missing tail. Avoid `flushTo`, which needs free space to rewrite the leader epochs.
     const [keptOffset] = log.segments.higher(lastOffset)!;
-    if (log.recoveryPoint < keptOffset) {
-      for (const segment of deletable) await segment.sync();
-      await log.storage.fs.syncDirectory(log.storage.directory);
-    }
+    if (log.recoveryPoint < keptOffset) await log.flushLeaving(deletable);
     await this.noteLocalStart(keptOffset);
     await log.saveManifest(deletable);
     await log.holes.startAt(log.logStartOffset);

@@ -229,8 +229,10 @@ export class LogState {
   }
 
   /** Like `saveManifest`, but also makes sure that the log's directory itself survives a power failure. */
-  async saveStart(): Promise<boolean> {
+  async saveStart(resumeAppends?: () => void): Promise<boolean> {
+    // An append must wait for this, because it would assume that the topic ID is already durable.
     if (this.#recoveryPoint === 0) await this.#flushes.run(() => this.#syncNames());
+    resumeAppends?.();
     return this.saveManifest();
   }
 
@@ -731,6 +733,22 @@ export class LogState {
    */
   betweenFlushes(cut: () => Promise<void>): Promise<void> {
     return this.#flushes.run(cut);
+  }
+
+  /**
+   * Flushes the oldest segments before they are removed, since later flushes skip them. If a power failure undid the
+   * removal of an unflushed segment, recovery would truncate the log at its missing tail. Unlike `flushTo`, this needs
+   * no free space. It excludes other flushes, because a failed write is reported to only one of them.
+   */
+  flushLeaving(segments: readonly Segment[]): Promise<void> {
+    return this.#flushes.run(async () => {
+      try {
+        for (const segment of segments) await segment.sync();
+        await this.storage.fs.syncDirectory(this.storage.directory);
+      } catch (error) {
+        throw this.fail(error, 'flush');
+      }
+    });
   }
 
   async #flushNow(end: number): Promise<void> {

@@ -451,10 +451,8 @@ export class Log {
 
   /** Makes the log start offset durable. Rejects with KAFKA_STORAGE_ERROR, but stays online, if the disk is full. */
   async saveManifest(): Promise<void> {
-    const save: Exclusive<Log | boolean> = async (resumeAppends) => {
-      resumeAppends();
-      return this.#successor ?? this.#state.saveStart();
-    };
+    const save: Exclusive<Log | boolean> = async (resumeAppends) =>
+      this.#successor ?? this.#state.saveStart(resumeAppends);
     const outcome = this.#successor ?? (await this.#alone('write the manifest of', save));
     if (outcome instanceof Log) return outcome.saveManifest();
     if (outcome) return;
