@@ -96,22 +96,24 @@ function specOf(
 ): GroupSpec {
   const image = state.image();
   /** Cache the sets of topic IDs, so that members with the same subscription can share a single set. */
-  const topicIdsBySubscription = new Map<string, ReadonlySet<string>>();
+  const topicIdsBySubscription = new Map<string, Map<string, ReadonlySet<string>>>();
+  const distinct = new Set<ReadonlySet<string>>();
   const keys = new Map<readonly string[], string>();
   const partitionCounts = new Map<string, number>();
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {
     const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = subscription;
     const namesKey = getOrInsert(keys, names, () => textKey(JSON.stringify(names)));
-    const key = pattern ? textKey(namesKey + pattern) : namesKey;
-    const topicIds = getOrInsert(topicIdsBySubscription, key, () => topicIdsOf(image, group.patterns, subscription));
+    const byPattern = getOrInsert(topicIdsBySubscription, namesKey, () => new Map());
+    const topicIds = getOrInsert(byPattern, pattern ?? '', () => topicIdsOf(image, group.patterns, subscription));
+    distinct.add(topicIds);
     const assignment = group.target(memberId === member.memberId && replacedId !== null ? replacedId : memberId);
     specs.set(memberId, { instanceId: subscription.instanceId, topicIds, assignment });
   }
-  for (const topicIds of topicIdsBySubscription.values()) {
+  for (const topicIds of distinct) {
     for (const id of topicIds) partitionCounts.set(id, image.topicsById.get(id)!.partitions.size);
   }
-  return { members: specs, isHomogeneous: topicIdsBySubscription.size <= 1, partitionCounts };
+  return { members: specs, isHomogeneous: distinct.size <= 1, partitionCounts };
 }
 
 function sizeOf({ members, partitionCounts }: GroupSpec): number {

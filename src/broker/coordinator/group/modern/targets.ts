@@ -11,7 +11,7 @@ import type { ModernMember } from './roster.ts';
 
 /**
  * The largest group, measured as members plus partitions, whose assignment is computed synchronously during a
- * heartbeat. At this size, the computation takes about 0.1 ms.
+ * heartbeat. At this size, the computation takes about 0.1 ms, or up to 30 ms if all subscriptions differ.
  */
 const MAX_INLINE_SIZE = 500;
 
