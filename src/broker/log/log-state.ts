@@ -466,8 +466,8 @@ export class LogState {
     if (!old.isActive) await old.activate();
     // Trim the old segment's preallocated space before the next segment exists, because recovery treats
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
-    // too, because no later flush would do so.
-    await old.trim(this.#recoveryPoint >= this.#logEndOffset);
+    // too, because no later flush would do so. That includes records whose flush is still in progress.
+    if (old.isPreallocated) await this.#flushes.run(() => old.trim(this.#recoveryPoint >= this.#logEndOffset));
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
@@ -759,7 +759,11 @@ export class LogState {
         for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
       }
       await this.#syncNames();
-      await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset));
+      await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
+        // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
+        if ((this.#manifest?.facts?.logStartOffset ?? 0) < this.#logStartOffset) await this.saveManifest();
+        await this.storage.fs.replaceFile(path, text);
+      });
     } catch (error) {
       throw this.fail(error, 'flush');
     }

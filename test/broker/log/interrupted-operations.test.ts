@@ -396,3 +396,56 @@ it.each([
   await drain();
   expect(problemsOf(again)).toEqual([expect.stringContaining('.log.lost')]);
 });
+
+/** A disk on which the flushes of some files can be delayed. */
+function diskWithSlow(files: RegExp, seed: number) {
+  let delay: Promise<void> | undefined;
+  const fs = new MemoryFileSystem({
+    tracksDurability: true,
+    random: seededRandom(seed),
+    takeTime: async (operation, path) => (operation === 'sync' && files.test(path) ? delay : undefined),
+  });
+  /** Returns a function that ends the delay. */
+  function slowDown(): () => void {
+    let resume = (): void => {};
+    delay = new Promise((resolve) => (resume = resolve));
+    return resume;
+  }
+  return { fs, slowDown };
+}
+
+it.each([1, 2, 3, 4, 5, 6])(
+  'a preallocated segment that rolls during a flush loses nothing (seed %i)',
+  async (seed) => {
+    const { fs, slowDown } = diskWithSlow(/0\.log$/, seed);
+    const config = { segmentBytes: 3 * SIZE - 1, preallocate: true };
+    const { log } = await start(fs, config);
+    await commit(log, ['v0', 'v1']);
+    const resume = slowDown();
+    const flushing = log.flush();
+    await drain();
+    const rolling = commit(log, ['v2']);
+    await drain();
+    resume();
+    await Promise.all([flushing, rolling, drain()]);
+    await log.flush();
+    fs.crash();
+    expect(await valuesIn((await start(fs, config)).log)).toEqual(['v0', 'v1', 'v2']);
+  },
+);
+
+it('records that a crash brings back from below the log start offset still have their leader epochs', async () => {
+  const { fs, slowDown } = diskWithSlow(/samsa-manifest/, 1);
+  const { logs, log } = await start(fs);
+  for (const epoch of [0, 1, 2]) await append(log, batch(['v0']), 'client', epoch);
+  log.updateHighWatermark(3);
+  await log.flush();
+  await logs.checkpointOffsets();
+  slowDown();
+  log.incrementLogStartOffset(2);
+  void log.flush();
+  await drain();
+  fs.crash();
+  const { log: recovered } = await start(fs);
+  expect([recovered.logStartOffset, recovered.epochForOffset(0), recovered.epochForOffset(1)]).toEqual([0, 0, 1]);
+});

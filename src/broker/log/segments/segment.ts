@@ -94,6 +94,10 @@ export class Segment {
     return this.#stagedBytes;
   }
 
+  get isPreallocated(): boolean {
+    return this.#isPreallocated;
+  }
+
   get isActive(): boolean {
     return this.#index.isActive;
   }
