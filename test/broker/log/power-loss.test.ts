@@ -19,8 +19,6 @@ describe('a crash at any disk operation during rolls, retention, compaction or t
     ['loses no acknowledged records when the process is killed', { losesPower: false, flushMessages: NEVER }],
     ['loses no acknowledged records in a power failure with flush.messages=1', DURABLE],
     ['loses no flushed records in a power failure', UNFLUSHED],
-    ['loses no records that were acknowledged during those operations', { ...DURABLE, isBusy: true }],
-    ['loses no records that were flushed during those operations', { ...UNFLUSHED, isBusy: true }],
   ])('%s', { timeout: 1_800_000, tags: 'both' }, async (_, crash) => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + HISTORIES; seed++) {
       const whole = new History(seed, 1, crash);

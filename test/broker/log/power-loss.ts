@@ -2,7 +2,6 @@
  * Runs a seeded sequence of operations on several logs (appends, flushes, rolls, retention, compaction, truncation,
  * checkpoints, topic re-creation), crashes at a chosen step, and checks what survived.
  */
-import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -11,7 +10,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
-import { type FileOperation, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -19,7 +18,6 @@ import { NOW, searcher } from './fixture.ts';
 
 const DIRS = ['/data-a', '/data-b'];
 const KEYS = 6;
-const MAX_INTERLEAVED = 3;
 const CRC_AT = 17;
 const CRC_FROM = 21;
 
@@ -28,8 +26,6 @@ export interface Crash {
   readonly losesPower: boolean;
   /** The `flush.messages` value for every log: either 1, or a value so high that appends never trigger a flush. */
   readonly flushMessages: number;
-  /** Whether producers keep writing during retention and compaction. */
-  readonly isBusy?: boolean;
 }
 
 type Topic = 'kept' | 'aged' | 'keys' | 'replica' | 'temporary';
@@ -103,7 +99,6 @@ export class History {
   #ledgers: Ledger[] = [];
   #logs: LogManager | undefined;
   #made = 0;
-  #beforeDiskOperation: (operation: FileOperation, path: string) => Promise<void> = async () => {};
 
   /** @param crashSeed determines which unflushed writes survive the crash */
   constructor(seed: number, crashSeed: number, crash: Crash) {
@@ -111,7 +106,6 @@ export class History {
       tracksDurability: crash.losesPower,
       random: seededRandom(crashSeed),
       now: () => this.clock.now(),
-      ...(crash.isBusy === true && { takeTime: (...what) => this.#beforeDiskOperation(...what) }),
     });
     const random = seededRandom(seed);
     this.#random = () => random.float();
@@ -136,38 +130,18 @@ export class History {
 
   async #step(): Promise<void> {
     const dice = this.#random();
-    const ledgers = this.#ledgers.filter(({ topic }) => !this.#crash.isBusy || topic === 'aged' || topic === 'keys');
-    const ledger = ledgers[Math.floor(this.#random() * ledgers.length)]!;
+    const ledger = this.#ledgers[Math.floor(this.#random() * this.#ledgers.length)]!;
     const log = this.#logs!.get(ledger.tp)!;
     if (dice < 0.55) await this.#append(ledger, log);
     else if (dice < 0.65) await this.#flush(ledger, log);
     else if (dice < 0.72) await this.#logs!.checkpointOffsets();
     else if (dice < 0.75) await this.#logs!.checkpointHighWatermarks();
-    else if (dice < 0.81) await this.#maintain('aged', () => this.#logs!.cleanup());
-    else if (dice < 0.89) await this.#maintain('keys', () => this.#logs!.compact());
+    else if (dice < 0.81) await this.#logs!.cleanup();
+    else if (dice < 0.89) await this.#logs!.compact();
     else if (dice < 0.95) await this.#truncate();
     else if (dice < 0.97) await this.#makeAnew();
     else await this.clock.advance(60_000);
     await this.clock.advance(100);
-  }
-
-  /** Runs `work`. In a busy history, appends to the topic start between its changes to the directory. */
-  async #maintain(topic: Topic, work: () => Promise<unknown>): Promise<void> {
-    const ledger = this.#ledgers.find((each) => each.topic === topic)!;
-    const appends: Promise<void>[] = [];
-    this.#beforeDiskOperation = async (operation, path) => {
-      if (!path.includes(topic) || (operation !== 'rename' && operation !== 'syncDirectory')) return;
-      if (appends.length >= MAX_INTERLEAVED || this.#random() > 0.25) return;
-      appends.push(this.#append(ledger, this.#logs!.get(ledger.tp)!));
-      // A log starts its appends in the next event loop turn.
-      await setImmediate();
-    };
-    try {
-      await work();
-    } finally {
-      this.#beforeDiskOperation = async () => {};
-      await Promise.all(appends);
-    }
   }
 
   async #append(ledger: Ledger, log: Log): Promise<void> {

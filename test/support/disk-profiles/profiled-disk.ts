@@ -2,12 +2,19 @@
  * A stand-in for `MemoryFileSystem` under the selected disk profile. The methods of the `FileSystem` port go through the
  * profile, and those that inject faults or inspect the disk go to the disk itself.
  */
+import { setImmediate } from 'node:timers/promises';
 import type { File, FileSystem } from '../../../src/common/platform/files/file-system.ts';
 import type * as Memory from '../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { NO_WAITS, underProfile } from './profiles.ts';
 
-const mount = (disk: FileSystem): FileSystem => underProfile(disk, seededRandom(1), NO_WAITS);
+/**
+ * A long backoff yields to the event loop. Otherwise the retries would time out before a slow operation of the test
+ * itself could finish and close the file.
+ */
+const sleep = async (ms: number): Promise<void> => (ms < 100 ? undefined : setImmediate());
+
+const mount = (disk: FileSystem): FileSystem => underProfile(disk, seededRandom(1), { ...NO_WAITS, sleep });
 
 let cached: object | undefined;
 
