@@ -381,6 +381,28 @@ it('the removal of a duplicate log keeps its truncated records', async () => {
   expect(savedIn(fs, log)).toEqual([expect.stringContaining('cut'), 'only copy']);
 });
 
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
+  'a power failure does not let a removed duplicate undo a truncation (seed %i)',
+  async (seed) => {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
+    const first = await start(fs, {}, TWO_DISKS);
+    await commit(first.log, ['kept', 'diverged']);
+    await first.log.flush();
+    await first.logs.checkpointHighWatermarks();
+    fs.kill();
+    await fs.makeDirectory('/other/orders-0');
+    for (const { name } of await fs.list('/data/orders-0')) {
+      await fs.replaceFile(`/other/orders-0/${name}`, await fs.readFile(`/data/orders-0/${name}`));
+    }
+    await fs.syncDirectory('/other');
+    const { log } = await start(fs, {}, TWO_DISKS);
+    expect(log.directory).toBe('/data/orders-0');
+    await log.truncateTo(1);
+    fs.crash();
+    expect(await valuesIn((await start(fs, {}, TWO_DISKS)).log)).toEqual(['kept']);
+  },
+);
+
 it.each([
   ['moved', move],
   ['removed', (logs: LogManager) => logs.delete([TP])],

@@ -106,7 +106,7 @@ export class LogDiscovery {
   }
 
   async #loadOne(topicPartition: TopicPartition, home: LogDirectory, wasStray = false): Promise<void> {
-    const { logs, opener, logger } = this.#options;
+    const { logs, opener, directories, fs, logger } = this.#options;
     const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
     const topicId = await this.#topicIdIn(directory, topicPartition);
@@ -125,7 +125,12 @@ export class LogDiscovery {
       return;
     }
     const other = logs.get(name);
-    logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held, wasStray));
+    const kept = other === undefined ? held : await this.#settleDuplicate(other, held, wasStray);
+    logs.set(name, kept);
+    if (other === undefined) return;
+    // If a power failure brought the duplicate back, it could replace a log that has been truncated in the meantime.
+    const left = (kept === held ? other : held).home;
+    if (!left.isOffline) await directories.orOffline(left, () => fs.syncDirectory(left.path));
   }
 
   /**
