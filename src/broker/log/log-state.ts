@@ -751,17 +751,24 @@ export class LogState {
     });
   }
 
+  async #syncBelow(end: number): Promise<void> {
+    if (end <= this.#recoveryPoint) return;
+    const from = this.#segments.floor(this.#recoveryPoint)?.[0];
+    for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
+  }
+
   async #flushNow(end: number): Promise<void> {
     if (this.#life === 'failed') throw this.refusal();
     try {
-      if (end > this.#recoveryPoint) {
-        const from = this.#segments.floor(this.#recoveryPoint)?.[0];
-        for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
-      }
+      await this.#syncBelow(end);
       await this.#syncNames();
       await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
         // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
-        if ((this.#manifest?.facts?.logStartOffset ?? 0) < this.#logStartOffset) await this.saveManifest();
+        if (this.#manifest !== undefined && (this.#manifest.facts?.logStartOffset ?? 0) < this.#logStartOffset) {
+          // Startup ignores a missing tail below the stored offset, but would truncate there if the manifest were lost.
+          if (this.#logStartOffset > end) await this.#syncBelow(this.#logStartOffset);
+          await this.saveManifest();
+        }
         await this.storage.fs.replaceFile(path, text);
       });
     } catch (error) {
