@@ -153,6 +153,8 @@ class LogLoader {
       // A clean shutdown checkpoints the log end offset as the recovery point. A mismatch may be a corrupt base offset.
       // It may also mean that the log was not open at that shutdown, so that its index files may be stale.
       if (cleanEnd !== undefined && cleanEnd === (this.#options.recoveryPoint ?? cleanEnd)) {
+        // A truncation into a gap leaves the log end offset, and so the shutdown's snapshot, above the last batch.
+        await this.#removeSnapshotsWhere((offset) => offset > cleanEnd);
         logEndOffset = (await this.#loadProducers(cleanEnd)) ? cleanEnd : await this.#recover(0);
       } else if (cleanEnd !== undefined) {
         // Only the last segment is in doubt. Recovering the others would mistake a gap between them for damage.

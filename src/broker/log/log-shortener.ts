@@ -144,7 +144,8 @@ export class LogShortener {
     try {
       await log.backgroundDone();
       await log.leaveJournal();
-      await log.betweenFlushes(async () => {
+      // A concurrent flush would report the removed records as durable.
+      await log.withFlushLock('truncate', async () => {
         // The recovery point must be below the end of the new last segment, whose index files will contain stale
         // entries.
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
@@ -267,7 +268,7 @@ export class LogShortener {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
     const [keptOffset] = log.segments.higher(lastOffset)!;
-    if (log.recoveryPoint < keptOffset) await log.flushLeaving(deletable);
+    if (log.recoveryPoint < keptOffset) await log.flushLeaving(keptOffset);
     await this.noteLocalStart(keptOffset);
     await log.saveManifest(deletable);
     await log.holes.startAt(log.logStartOffset);

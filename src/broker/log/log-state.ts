@@ -64,6 +64,11 @@ export class LogState {
   #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
   #lastFlushMs: number;
   #mayHaveGaps: boolean;
+  /**
+   * The log end offset at the last roll that did not flush first, until that offset is flushed. The manifest must not
+   * allow gaps before then, or recovery would take the lost end of a segment for one.
+   */
+  #unflushedRollAt: number | undefined;
   #localStart: LocalStartFacts | undefined;
   #life: Life = 'open';
   #hasFailedAlone = false;
@@ -231,7 +236,7 @@ export class LogState {
   /** Like `saveManifest`, but also makes sure that the log's directory itself survives a power failure. */
   async saveStart(resumeAppends?: () => void): Promise<boolean> {
     // An append must wait for this, because it would assume that the topic ID is already durable.
-    if (this.#recoveryPoint === 0) await this.#flushes.run(() => this.#syncNames());
+    if (this.#recoveryPoint === 0) await this.withFlushLock('flush', () => this.#syncNames());
     resumeAppends?.();
     return this.saveManifest();
   }
@@ -271,7 +276,7 @@ export class LogState {
       logStartOffset: this.#logStartOffset,
       ...(first !== undefined && this.#localStartFacts(first.baseOffset)),
       ...(first !== undefined && first.baseOffset === this.#expiredBelow && { expiredBelow: first.baseOffset }),
-      mayHaveGaps: this.#mayHaveGaps,
+      mayHaveGaps: this.#mayHaveGaps && this.#unflushedRollAt === undefined,
       segments,
     };
   }
@@ -458,6 +463,7 @@ export class LogState {
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
     if (this.#mayHaveGaps) await this.flushTo(baseOffset);
+    else this.#unflushedRollAt = this.#logEndOffset;
     // List the segment before it has a successor, if losing it would otherwise look like retention or compaction.
     if (this.#segments.size === 1 || this.#mayHaveGaps) {
       const sealedAt = this.#mayHaveGaps ? baseOffset : undefined;
@@ -467,7 +473,9 @@ export class LogState {
     // Trim the old segment's preallocated space before the next segment exists, because recovery treats
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
     // too, because no later flush would do so. That includes records whose flush is still in progress.
-    if (old.isPreallocated) await this.#flushes.run(() => old.trim(this.#recoveryPoint >= this.#logEndOffset));
+    if (old.isPreallocated) {
+      await this.withFlushLock('roll', () => old.trim(this.#recoveryPoint >= this.#logEndOffset));
+    }
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
@@ -664,7 +672,7 @@ export class LogState {
 
   flushTo(offset: number): Promise<void> {
     // Clamp the offset when the flush actually starts, because the log may have been truncated in the meantime.
-    return this.#flushes.run(() => this.#flushNow(Math.min(offset, this.#logEndOffset)));
+    return this.withFlushLock('flush', () => this.#flushNow(Math.min(offset, this.#logEndOffset)));
   }
 
   /**
@@ -684,7 +692,7 @@ export class LogState {
     await writing;
     const journal = this.#config.flushMessages === 1 ? this.#options.journal : undefined;
     await journal?.open();
-    await this.#flushes.run(() => this.#flushNow(this.#nextOffset));
+    await this.withFlushLock('flush', () => this.#flushNow(this.#nextOffset));
     if (journal === undefined) return;
     const segment = this.#active;
     const { topicId } = this.metadataFile;
@@ -728,26 +736,30 @@ export class LogState {
   }
 
   /**
-   * Runs a truncation while no flush is in progress. A concurrent flush would wrongly report the removed records as
-   * durable.
+   * Runs a flush or a truncation while no other is in progress, and only if none has failed. The OS reports a failed
+   * write to just one flush, so the next one would wrongly succeed.
+   * @param what the verb for the error message
    */
-  betweenFlushes(cut: () => Promise<void>): Promise<void> {
-    return this.#flushes.run(cut);
+  withFlushLock(what: string, run: () => Promise<void>): Promise<void> {
+    return this.#flushes.run(async () => {
+      if (this.#life === 'failed') throw this.refusal();
+      try {
+        await run();
+      } catch (error) {
+        throw this.fail(error, what);
+      }
+    });
   }
 
   /**
    * Flushes the oldest segments before they are removed, since later flushes skip them. If a power failure undid the
    * removal of an unflushed segment, recovery would truncate the log at its missing tail. Unlike `flushTo`, this needs
-   * no free space. It excludes other flushes, because a failed write is reported to only one of them.
+   * no free space.
    */
-  flushLeaving(segments: readonly Segment[]): Promise<void> {
-    return this.#flushes.run(async () => {
-      try {
-        for (const segment of segments) await segment.sync();
-        await this.storage.fs.syncDirectory(this.storage.directory);
-      } catch (error) {
-        throw this.fail(error, 'flush');
-      }
+  flushLeaving(keptOffset: number): Promise<void> {
+    return this.withFlushLock('flush', async () => {
+      await this.#syncBelow(keptOffset);
+      await this.storage.fs.syncDirectory(this.storage.directory);
     });
   }
 
@@ -758,24 +770,20 @@ export class LogState {
   }
 
   async #flushNow(end: number): Promise<void> {
-    if (this.#life === 'failed') throw this.refusal();
-    try {
-      await this.#syncBelow(end);
-      await this.#syncNames();
-      await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
-        // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
-        if (this.#manifest !== undefined && (this.#manifest.facts?.logStartOffset ?? 0) < this.#logStartOffset) {
-          // Startup ignores a missing tail below the stored offset, but would truncate there if the manifest were lost.
-          if (this.#logStartOffset > end) await this.#syncBelow(this.#logStartOffset);
-          await this.saveManifest();
-        }
-        await this.storage.fs.replaceFile(path, text);
-      });
-    } catch (error) {
-      throw this.fail(error, 'flush');
-    }
+    await this.#syncBelow(end);
+    await this.#syncNames();
+    await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
+      // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
+      if (this.#manifest !== undefined && (this.#manifest.facts?.logStartOffset ?? 0) < this.#logStartOffset) {
+        // Startup ignores a missing tail below the stored offset, but would truncate there if the manifest were lost.
+        if (this.#logStartOffset > end) await this.#syncBelow(this.#logStartOffset);
+        await this.saveManifest();
+      }
+      await this.storage.fs.replaceFile(path, text);
+    });
     this.#lastFlushMs = this.#options.clock.now();
     this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
+    if (end >= Math.min(this.#unflushedRollAt ?? 0, this.#logEndOffset)) this.#unflushedRollAt = undefined;
   }
 
   /**

@@ -1,12 +1,11 @@
 /** Routine maintenance flushes several files. On a slow disk, producers must not have to wait for that. */
-import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Log } from '../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { type FileOperation, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { compact } from './compaction/fixture.ts';
-import { append, type Bench, batch, DIRECTORY, openLog, readAll, TOPIC_ID, valuesIn } from './fixture.ts';
+import { append, type Bench, batch, DIRECTORY, drain, openLog, readAll, TOPIC_ID, valuesIn } from './fixture.ts';
 
 const SIZE = batch(['v0']).length;
 
@@ -44,11 +43,6 @@ const MAINTENANCE: Record<string, Maintenance> = {
     kept: ['v1', 'v2'],
   },
 };
-
-/** Lets the in-memory file system finish all work that is not blocked. */
-async function drain(): Promise<void> {
-  for (let turn = 0; turn < 300; turn++) await setImmediate();
-}
 
 /** Opens a log on a disk where one kind of operation can be blocked. */
 async function openOnSlowDisk(config: Partial<LogConfig>) {

@@ -11,7 +11,7 @@ import { type FileOperation, MemoryFileSystem } from '../../../src/common/platfo
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, marker, NOW, TOPIC_ID } from './fixture.ts';
+import { append, drain, marker, NOW, TOPIC_ID } from './fixture.ts';
 
 const NEVER = Number.MAX_SAFE_INTEGER;
 const HANG_TURNS = 60_000;
@@ -22,8 +22,10 @@ const MAINTENANCE = {
   'local retention': [0, 400].map((localRetentionBytes) => ({ tiering: { ...TIERING, localRetentionBytes } })),
   compaction: [{ cleanupPolicy: new Set(['compact'] as const), minCleanableDirtyRatio: 0.01 }],
   DeleteRecords: [{}],
+  'a change to compaction': [{ minCleanableDirtyRatio: 0.01 }],
 } satisfies Record<string, Partial<LogConfig>[]>;
 const WHOLE = 'retention of the whole log' as const;
+const CHANGE = 'a change to compaction' as const;
 /** Classes of disk operations, as patterns for `operation path`. */
 const OPERATIONS = { any: /./, 'segment flush': /^sync .*\.log$/, manifest: /manifest/ };
 
@@ -34,7 +36,7 @@ export function scenarioOf(seed: number) {
   const random = seededRandom(seed);
   const scenario = {
     seed,
-    maintenance: pick(random, ['retention', WHOLE, 'local retention', 'compaction', 'DeleteRecords']),
+    maintenance: pick(random, ['retention', WHOLE, 'local retention', 'compaction', 'DeleteRecords', CHANGE]),
     fault: pick(random, [
       'power failure',
       'power failure',
@@ -60,6 +62,7 @@ export function scenarioOf(seed: number) {
     ...pick(random, [
       { maintenance: WHOLE, fault: 'EIO' },
       { maintenance: 'DeleteRecords', fault: 'none' },
+      { maintenance: CHANGE, fault: 'power failure', preallocate: false },
     ]),
   };
 }
@@ -79,17 +82,13 @@ interface Written {
   readonly transaction?: Transaction | undefined;
 }
 
-async function turns(count: number): Promise<void> {
-  for (let turn = 0; turn < count; turn++) await setImmediate();
-}
-
 export class BusyLog {
   readonly #scenario: ReturnType<typeof scenarioOf>;
   readonly #reached: Set<string>;
   readonly #random: Random;
   readonly #clock = new SimulatedClock(NOW);
   readonly #fs: MemoryFileSystem;
-  readonly #config: LogConfig;
+  #config: LogConfig;
   readonly #messages: string[] = [];
   readonly #errors: unknown[] = [];
   /** Indexed by offset. */
@@ -147,7 +146,7 @@ export class BusyLog {
     await this.#prepare();
     this.#armFault();
     for (let round = 0; round < 2; round++) await this.#maintainWhileAppending();
-    if (this.#chance(0.5)) await turns(150);
+    if (this.#chance(0.5)) await drain(150);
     expect(this.#errors).toEqual([]);
     const { recoveryPoint, logStartOffset } = this.#log;
     const flushed = Math.max(recoveryPoint, this.#acknowledged - flushMessages + 1);
@@ -185,7 +184,7 @@ export class BusyLog {
       if (this.#chance(0.04)) await this.#maintain();
     }
     if (this.#scenario.restartsFirst) await this.#logs.close().then(() => this.#open());
-    else if (this.#chance(0.5)) await turns(200).then(() => this.#logs.checkpointOffsets());
+    else if (this.#chance(0.5)) await drain(200).then(() => this.#logs.checkpointOffsets());
     this.#isSlow = true;
   }
 
@@ -226,7 +225,7 @@ export class BusyLog {
     let isDone = false;
     const produce = async (): Promise<void> => {
       for (let count = 0; count < (isDone ? 4 : 10) && !this.#log.isClosed; count++) {
-        await turns(below(this.#random, 15));
+        await drain(below(this.#random, 15));
         pending.push(this.#attempt(this.#append()));
         if (this.#chance(0.7)) await pending.at(-1);
         if (this.#chance(0.1)) pending.push(this.#attempt(this.#logs.checkpointOffsets()));
@@ -236,7 +235,7 @@ export class BusyLog {
       }
     };
     const producing = produce();
-    await turns(below(this.#random, 8));
+    await drain(below(this.#random, 8));
     this.#isMaintaining = true;
     await this.#attempt(this.#maintain());
     this.#isMaintaining = false;
@@ -247,7 +246,12 @@ export class BusyLog {
   }
 
   async #maintain(): Promise<unknown> {
-    if (this.#scenario.maintenance === 'compaction') return this.#logs.compact();
+    if (this.#scenario.maintenance === CHANGE) {
+      this.#config = { ...this.#config, cleanupPolicy: new Set(['compact']) };
+      this.#log.updateConfig(this.#config);
+      if (this.#chance(0.5)) await this.#log.saveManifest();
+    }
+    if (this.#config.cleanupPolicy.has('compact')) return this.#logs.compact();
     if (this.#scenario.maintenance !== 'DeleteRecords') return this.#logs.cleanup();
     const offset = Math.max(0, this.#log.highWatermark - below(this.#random, 6));
     this.#log.incrementLogStartOffset(offset);
@@ -296,7 +300,7 @@ export class BusyLog {
     // Let the old process run down without access to the disk.
     this.#fs.powerOffAfter(0);
     await Promise.allSettled([this.#logs.close()]);
-    await turns(100);
+    await drain(100);
     if (crash === 'power') this.#fs.crash();
     else this.#fs.kill();
     this.#fs.powerOffAfter(NEVER);
@@ -340,7 +344,7 @@ export class BusyLog {
       const fetched = await log.read(offset, { maxBytes: 1, minOneMessage: true, isolation });
       const found = [...batches(Buffer.concat(fetched.records))].flatMap((each) => [...records(each)]);
       const record = found.find((each) => each.offset === offset);
-      const isCompactable = this.#scenario.maintenance === 'compaction' && latest.get(written.key) !== written;
+      const isCompactable = this.#config.cleanupPolicy.has('compact') && latest.get(written.key) !== written;
       if (record === undefined && isCompactable) continue;
       expect(record, `record ${offset}`).toBeDefined();
       if (written.key !== undefined) expect(String(record?.value), `value at ${offset}`).toBe(`${offset}`);

@@ -8,7 +8,7 @@ import { BusyLog, scenarioOf } from './busy-log.ts';
 
 it('a crash during maintenance with concurrent appends loses nothing durable', { tags: 'both' }, async () => {
   const reached = new Set<string>();
-  for (const seed of seeds(300, 4000)) {
+  for (const seed of seeds(400, 5000)) {
     const scenario = scenarioOf(seed);
     await new BusyLog(scenario, reached).run().catch((cause) => {
       throw new Error(`${JSON.stringify(scenario)}: ${cause.message}`, { cause });
@@ -16,6 +16,7 @@ it('a crash during maintenance with concurrent appends loses nothing durable', {
   }
   expect([...reached].sort()).toEqual([
     'append during DeleteRecords',
+    'append during a change to compaction',
     'append during compaction',
     'append during local retention',
     'append during retention',

@@ -109,6 +109,11 @@ export function randomLatency(seed: number): () => Promise<void> {
   };
 }
 
+/** Lets the in-memory file system finish all work that is not blocked, or only run for a few event loop turns. */
+export async function drain(turns = 300): Promise<void> {
+  for (let turn = 0; turn < turns; turn++) await setImmediate();
+}
+
 /** Generates the values `prefix0`, `prefix1`, and so on. */
 export function values(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index}`);

@@ -1,5 +1,4 @@
 /** Crashes during maintenance work. Some of their effects only appear after a second restart. */
-import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { dataSafetyProblems } from '../../../src/broker/health/data-safety.ts';
 import { LogCopy } from '../../../src/broker/log/directories/log-copy.ts';
@@ -10,7 +9,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, marker, NOW, produced, randomLatency, TOPIC_ID, values, valuesIn } from './fixture.ts';
+import { append, batch, drain, marker, NOW, produced, randomLatency, TOPIC_ID, values, valuesIn } from './fixture.ts';
 
 const TP = { topic: 'orders', partition: 0 };
 const SIZE = batch(['v0']).length;
@@ -45,11 +44,6 @@ async function move(logs: LogManager): Promise<Log> {
   const copy = await beginMove(logs);
   await logs.futures.swap(TP, { catchUp: () => copy.finish(), assign: async () => {}, onSwapped: () => {} });
   return logs.get(TP)!;
-}
-
-/** Lets the in-memory file system finish all work that is not blocked. */
-async function drain(): Promise<void> {
-  for (let turn = 0; turn < 300; turn++) await setImmediate();
 }
 
 /** Aborts a producer's transaction, and returns the producers whose records a `read_committed` consumer would skip. */
@@ -470,4 +464,54 @@ it('records that a crash brings back from below the log start offset still have 
   fs.crash();
   const { log: recovered } = await start(fs);
   expect([recovered.logStartOffset, recovered.epochForOffset(0), recovered.epochForOffset(1)]).toEqual([0, 0, 1]);
+});
+
+it.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
+  ['a manifest write', (_, log) => log.saveManifest()],
+  ['the first compaction', (logs) => logs.compact()],
+])('a lost write is not taken for a gap after a change to compaction and %s', async (_, proceed) => {
+  const config = { segmentBytes: SIZE * 2, cleanupPolicy: new Set(['compact'] as const) };
+  for (let seed = 1; seed <= 30; seed++) {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
+    const { logs, log } = await start(fs, { segmentBytes: SIZE * 2 });
+    // Stall the flush that follows a roll.
+    const writeFile = fs.writeFile.bind(fs);
+    fs.writeFile = (path, ...rest) => (path.endsWith('.index') ? new Promise(() => {}) : writeFile(path, ...rest));
+    await commit(log, values('v', 9));
+    log.updateConfig({ ...log.config, ...config });
+    void proceed(logs, log);
+    await drain();
+    fs.crash();
+    fs.writeFile = writeFile;
+    const { log: recovered } = await start(fs, config);
+    expect(await valuesIn(recovered), `seed ${seed}`).toEqual(values('v', recovered.logEndOffset));
+  }
+});
+
+it.each<[string, (log: Log) => Promise<unknown>]>([
+  ['a truncation', (log) => log.truncateTo(1)],
+  ['a reset', (log) => log.truncateFullyAndStartAt(10)],
+  ['a manifest write', (log) => log.saveManifest()],
+])('%s fails if the flush that it has waited for fails', async (_, change) => {
+  const fs = new MemoryFileSystem({ takeTime: (_, path) => drain(path === '/data' ? 300 : 0) });
+  const { log } = await start(fs);
+  await commit(log, values('v', 3));
+  fs.inject({ operation: 'syncDirectory', path: /^\/data$/, code: 'EIO', times: 1 });
+  const outcomes = await Promise.allSettled([log.flush(), change(log)]);
+  expect(outcomes).toMatchObject(Array(2).fill({ reason: { error: 'KAFKA_STORAGE_ERROR' } }));
+});
+
+it('a producer snapshot from beyond the last batch does not hide later batches', async () => {
+  const fs = new MemoryFileSystem();
+  const config = { cleanupPolicy: new Set(['compact'] as const) };
+  const first = await start(fs, config);
+  await first.log.appendAsFollower(Buffer.concat([batch(['v0']), batch(['v3'], { baseOffset: 3 })]));
+  await first.log.truncateTo(3);
+  await first.logs.close();
+  const second = await start(fs, config);
+  expect(second.log.logEndOffset).toBe(1);
+  await second.log.appendAsFollower(produced(7, 0, ['once', 'only'], { baseOffset: 1 }));
+  await second.logs.close();
+  const { log } = await start(fs, config);
+  expect(await append(log, produced(7, 0, ['once', 'only']))).toMatchObject({ isDuplicate: true });
 });
