@@ -265,10 +265,10 @@ class LogLoader {
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
       const next = this.#segments.higher(baseOffset)?.[1];
-      if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
       if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
         this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
       }
+      if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
       if (segment !== undefined) this.#checkTransactionIndex(segment, transactionChecksum, flushedBytes);
       const isHead = next !== undefined && this.#segments.floor(baseOffset) === undefined;
       if (isHead && this.#options.config.tiering !== null) await this.#recordLostHead(baseOffset);

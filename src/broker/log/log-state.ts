@@ -265,7 +265,9 @@ export class LogState {
     const all = [...this.#segments.values()];
     const segments = all.flatMap((segment, at): LogFacts['segments'] => {
       if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
-      const isFlushed = (all[at + 1]?.baseOffset ?? sealedAt) <= this.#recoveryPoint;
+      const end = all[at + 1]?.baseOffset;
+      // Recovery has flushed the segments that an earlier process sealed, although the recovery point may be lower.
+      const isFlushed = (end ?? sealedAt) <= this.#recoveryPoint || (end !== undefined && !this.#sealing.has(segment));
       const listed = [segment.baseOffset, isFlushed ? segment.sizeInBytes : 0] as const;
       // Startup may trust the indexes of a flushed segment, so it needs the checksum even if they are not written yet.
       const checksum = segment.isActive && !isFlushed ? undefined : segment.transactionChecksum;

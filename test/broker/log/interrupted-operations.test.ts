@@ -515,3 +515,39 @@ it('a producer snapshot from beyond the last batch does not hide later batches',
   const { log } = await start(fs, config);
   expect(await append(log, produced(7, 0, ['once', 'only']))).toMatchObject({ isDuplicate: true });
 });
+
+it.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
+  ['a manifest write', (_, log) => log.saveManifest()],
+  ['a compaction that stalls', (logs) => logs.compact()],
+])('damage to a recovered segment is reported after a change to compaction and %s', async (_, proceed) => {
+  const fs = new MemoryFileSystem();
+  const [writeFile, openFile] = [fs.writeFile.bind(fs), fs.open.bind(fs)] as const;
+  fs.writeFile = (path, ...rest) => (path.endsWith('.index') ? new Promise(() => {}) : writeFile(path, ...rest));
+  await commit((await start(fs, { segmentBytes: SIZE * 2 })).log, values('v', 5));
+  fs.kill();
+  fs.writeFile = writeFile;
+  fs.open = (path, ...rest) => (path.endsWith('.cleaned') ? new Promise(() => {}) : openFile(path, ...rest));
+  const config = { cleanupPolicy: new Set(['compact'] as const) };
+  const { logs, log } = await start(fs, config);
+  log.updateHighWatermark(5);
+  void proceed(logs, log);
+  await drain();
+  fs.kill();
+  await fs.writeFile(`${log.directory}/00000000000000000002.log`, batch(['v2'], { baseOffset: 2 }));
+  expect((await start(fs, config)).log.damagedFrom).toBe(3);
+});
+
+it('damage to flushed records that were deleted costs no others after a power failure', async () => {
+  const fs = new MemoryFileSystem({ tracksDurability: true });
+  const { log } = await start(fs, { segmentBytes: SIZE * 2 });
+  await commit(log, values('v', 5));
+  await log.flush();
+  log.incrementLogStartOffset(4);
+  await log.saveManifest();
+  await drain();
+  fs.crash();
+  const path = `${log.directory}/00000000000000000000.log`;
+  await fs.writeFile(path, (await fs.readFile(path)).subarray(0, SIZE + 9));
+  const { log: recovered } = await start(fs);
+  expect([await valuesIn(recovered), recovered.damagedFrom]).toEqual([['v4'], undefined]);
+});

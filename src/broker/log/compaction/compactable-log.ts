@@ -78,6 +78,15 @@ export class CompactableLog {
   }
 
   /**
+   * Flushes the sealed segments and stores their sizes in the manifest. Call this before anything else shows that the
+   * log may have gaps, or recovery would take the lost end of a segment for one.
+   */
+  async listAsFlushed(): Promise<void> {
+    await this.#state.flushTo(this.logEndOffset);
+    await this.#alone(async (resumeAppends) => void (await this.#state.saveStart(resumeAppends)));
+  }
+
+  /**
    * Yields the ID, epoch and last data offset (see `LastRecord`) of each producer, in slices. The log may be appended
    * to between slices. Producers that are added meanwhile come last, and may be left out.
    */

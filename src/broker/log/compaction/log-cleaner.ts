@@ -193,10 +193,9 @@ export class LogCleaner {
     const config = this.#options.config();
     const startMs = clock.monotonic();
     await this.#whileBusy(log, 'compaction', async () => {
-      // This entry is the only evidence of gaps that survives a hand-over to Apache Kafka and back. Once it exists,
-      // recovery would take the lost end of an unflushed segment for a gap.
+      // This entry is the only evidence of gaps that survives a hand-over to Apache Kafka and back.
       if (checkpoint.cleanerOffset(log.topicPartition) === undefined) {
-        await log.flush();
+        await log.compactable.listAsFlushed();
         await checkpoint.setCleanerOffset(log.topicPartition, range.firstDirtyOffset);
       }
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
