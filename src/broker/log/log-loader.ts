@@ -26,6 +26,7 @@ import {
   isTornEnd,
   type KeptBytes,
   keepBytes,
+  raiseHoleEpoch,
   recordHole,
   takeOut,
   wasWritten,
@@ -180,7 +181,9 @@ class LogLoader {
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     const start = this.#start;
-    this.#epochs.truncateFromStart(start);
+    // The last epoch of the deleted records may be stale, since no batch is left to correct it.
+    if (start === logEndOffset) this.#epochs.clear();
+    else this.#epochs.truncateFromStart(start);
     const names = this.#hasLostRecords ? this.#listNames() : this.#names;
     const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
     return {
@@ -261,6 +264,9 @@ class LogLoader {
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     await this.#completeLocalRetention(facts);
     await this.#restoreFirstSnapshot(facts);
+    // Retention flushes the oldest segments before it stops listing them.
+    const keptFrom = Math.min(facts.logStartOffset, facts.segments[0]?.[0] ?? facts.logStartOffset);
+    this.#listedFlushedTo = this.#segments.floor(keptFrom)?.[0] ?? 0;
     // Go backwards, so that each missing segment gets its own replacement, whose offsets are sure to fit.
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
@@ -294,11 +300,23 @@ class LogLoader {
   async #completeLocalRetention({ expiredBelow }: LogFacts): Promise<void> {
     if (this.#options.config.tiering === null || expiredBelow === undefined || !this.#segments.has(expiredBelow))
       return;
-    for (const segment of [...this.#segments.values(undefined, expiredBelow)]) {
+    await this.#removeSegmentsBelow(expiredBelow);
+  }
+
+  /** Removes expired segments, and those of their holes that are below the log start offset. */
+  async #removeSegmentsBelow(offset: number): Promise<void> {
+    const expired = [...this.#segments.values(undefined, offset)];
+    if (expired.length === 0) return;
+    const holes = await Holes.load(this.#storage, this.#listNames(), this.#segments, async (from) => from);
+    await this.#manifest?.unlist((baseOffset) => baseOffset < offset);
+    await holes.startAt(Math.min(this.#logStartOffset, offset));
+    for (const segment of expired) {
       this.#logger.info({ path: segment.path('.log') }, 'removing an expired local segment that a crash has left');
       this.#segments.delete(segment.baseOffset);
       await segment.remove();
     }
+    await this.#storage.fs.syncDirectory(this.#storage.directory);
+    this.#names = this.#listNames();
   }
 
   /**
@@ -628,6 +646,8 @@ class LogLoader {
       } else if (nextOffset < segment.baseOffset && segment.baseOffset <= this.#logStartOffset) {
         // The gap may have held transaction markers, which must not be waited for.
         this.#producers.forgetOpenTransactions();
+        // If the log start offset were lost, a later recovery would truncate the log at this gap.
+        await this.#removeSegmentsBelow(segment.baseOffset);
       }
       if (this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
         await this.#loadProducers(segment.baseOffset);
@@ -666,7 +686,10 @@ class LogLoader {
     });
     if (segment.sizeInBytes === 0) return recovery.run();
     // Retention, compaction and mirrors take the modification time for the time of the last append.
-    return keepingModifiedTime(this.#storage.fs, segment.path('.log'), () => recovery.run());
+    return keepingModifiedTime(this.#storage.fs, segment.path('.log'), async () => {
+      await raiseHoleEpoch(segment, this.#epochBefore(segment.baseOffset));
+      return recovery.run();
+    });
   }
 
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */

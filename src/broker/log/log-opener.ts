@@ -150,9 +150,10 @@ export class LogOpener {
       keptWrites: home.keptWrites,
       manifest: home.wasUsedByOther ? 'outdated' : 'current',
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
-        if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
-          await home.setCleanerOffset(topicPartition, lastSegmentOffset);
+      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset, endsInGap) => {
+        const cleanerOffset = home.cleanerOffset(topicPartition);
+        if (cleanerOffset === undefined ? endsInGap : cleanerOffset > lastSegmentOffset) {
+          await home.setCleanerOffset(topicPartition, Math.min(cleanerOffset ?? 0, lastSegmentOffset));
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
         await home.lowerLogStart(topicPartition, logStartOffset);

@@ -151,7 +151,8 @@ export class LogShortener {
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
         log.endsInGap(target.recordsEnd ?? offset, offset);
         this.#nextStart = start;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
+        const endsInGap = log.mayHaveGaps && (target.recordsEnd ?? offset) < offset;
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start, endsInGap);
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         try {
           await cut();
@@ -271,8 +272,12 @@ export class LogShortener {
     if (log.recoveryPoint < keptOffset) await log.flushLeaving(keptOffset);
     await this.noteLocalStart(keptOffset);
     await log.saveManifest(deletable);
-    await log.holes.startAt(log.logStartOffset);
+    // A hole must last as long as its segment, in case the start offset is lost. In a tiered log, however, a hole
+    // without a segment stands for all offsets up to the first local one.
+    const holesStart = Math.min(log.logStartOffset, keptOffset);
+    if (log.config.tiering !== null) await log.holes.startAt(holesStart);
     await log.removeSegments(deletable);
+    await log.holes.startAt(holesStart);
     await log.removeSnapshots((at) => at < keptOffset);
     const { logStartOffset, localStartOffset } = log;
     const { retentionMs, retentionBytes } = limits;

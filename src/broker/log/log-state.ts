@@ -27,7 +27,7 @@ import { PartitionMetadataFile } from './partition-metadata-file.ts';
 import type { Holes } from './recovery/holes.ts';
 import type { LocalStartFacts, LogFacts, Manifest } from './recovery/manifest.ts';
 import { Segment } from './segments/segment.ts';
-import type { LogStorage } from './segments/segment-files.ts';
+import { type LogStorage, renameDirectory } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
 
 type Life = 'open' | 'closed' | 'deleted' | 'failed';
@@ -656,6 +656,7 @@ export class LogState {
   async writeForCleanStart(batch?: WriteBatch): Promise<void> {
     this.#life = 'closed';
     await this.settle();
+    if (this.life === 'failed') throw this.refusal();
     if (this.needsCleanStop) {
       const sync = batch === undefined;
       await Promise.all([this.sealActive(sync), this.takeSnapshot()(sync)]);
@@ -715,6 +716,7 @@ export class LogState {
    * a flush.
    */
   async #syncForJournal(segment: Segment): Promise<void> {
+    if (this.#life === 'failed' && !this.#hasFailedAlone) throw this.refusal();
     const end = this.#logEndOffset;
     await segment.sync().catch((error: unknown) => {
       throw this.fail(error, 'flush');
@@ -744,13 +746,19 @@ export class LogState {
    */
   withFlushLock(what: string, run: () => Promise<void>): Promise<void> {
     return this.#flushes.run(async () => {
-      if (this.#life === 'failed') throw this.refusal();
+      // The directory of a released log may be gone, which must not count as a disk failure.
+      if (this.#life === 'failed' || this.#isReleased) throw this.refusal();
       try {
         await run();
       } catch (error) {
         throw this.fail(error, what);
       }
     });
+  }
+
+  /** Renames the log's directory between two flushes, because a flush uses its path. */
+  moveTo(directory: string): Promise<void> {
+    return this.#flushes.run(() => renameDirectory(this.storage, directory));
   }
 
   /**
@@ -777,8 +785,6 @@ export class LogState {
     await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
       // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
       if (this.#manifest !== undefined && (this.#manifest.facts?.logStartOffset ?? 0) < this.#logStartOffset) {
-        // Startup ignores a missing tail below the stored offset, but would truncate there if the manifest were lost.
-        if (this.#logStartOffset > end) await this.#syncBelow(this.#logStartOffset);
         await this.saveManifest();
       }
       await this.storage.fs.replaceFile(path, text);
@@ -851,7 +857,11 @@ export class LogState {
 
   async settle(): Promise<void> {
     while (this.#background.size > 0) await Promise.all(this.#background);
-    await this.#flushes.settled();
+    let flushes: Promise<void> | undefined;
+    while (flushes !== this.#flushes.settled()) {
+      flushes = this.#flushes.settled();
+      await flushes;
+    }
   }
 
   /** Resolves when the current background work, mainly writing index files, has finished. */

@@ -32,7 +32,6 @@ import { LogShortener } from './log-shortener.ts';
 import { LogState } from './log-state.ts';
 import type { Holes } from './recovery/holes.ts';
 import type { Segment } from './segments/segment.ts';
-import { renameDirectory } from './segments/segment-files.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
 import type { Searcher } from './time-searches.ts';
 import { type Exclusive, WorkQueue } from './work-queue.ts';
@@ -566,7 +565,7 @@ export class Log {
       this.#appender.waiting.wake();
       await state.leaveJournal();
       await state.settle();
-      await renameDirectory(state.storage, directory);
+      await state.moveTo(directory);
     };
     return this.#alone('delete', move, () => state.life === 'open' || state.hasFailedAlone);
   }
@@ -576,7 +575,7 @@ export class Log {
     return this.#alone('rename', async () => {
       await this.#state.leaveJournal();
       await this.#state.backgroundDone();
-      await renameDirectory(this.#state.storage, directory);
+      await this.#state.moveTo(directory);
     });
   }
 

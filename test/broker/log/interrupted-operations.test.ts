@@ -2,35 +2,14 @@
 import { expect, it } from 'vitest';
 import { dataSafetyProblems } from '../../../src/broker/health/data-safety.ts';
 import { LogCopy } from '../../../src/broker/log/directories/log-copy.ts';
-import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
+import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
-import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
-import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, drain, marker, NOW, produced, randomLatency, TOPIC_ID, values, valuesIn } from './fixture.ts';
+import { append, batch, drain, marker, NOW, produced, randomLatency, values, valuesIn } from './fixture.ts';
+import { commit, DURABLE, open, SIZE, start, TP } from './restarts.ts';
 
-const TP = { topic: 'orders', partition: 0 };
-const SIZE = batch(['v0']).length;
-const DURABLE = { flushMessages: 1 };
 const TWO_DISKS = { dirs: ['/data', '/other'] };
-
-function open(fs: MemoryFileSystem, config: Partial<LogConfig>, options: Partial<LogManagerOptions>) {
-  const clock = new SimulatedClock(NOW);
-  const configFor = () => ({ ...defaultLogConfig, ...config });
-  return LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor, ...options });
-}
-
-async function start(fs: MemoryFileSystem, config: Partial<LogConfig> = {}, options: Partial<LogManagerOptions> = {}) {
-  const logs = await open(fs, config, options);
-  return { logs, log: logs.get(TP) ?? (await logs.getOrCreate(TP, TOPIC_ID)) };
-}
-
-async function commit(log: Log, all: string[]): Promise<void> {
-  for (const value of all) await append(log, batch([value]));
-  log.updateHighWatermark(log.logEndOffset);
-}
 
 /** Starts or resumes copying the log to the second disk. */
 async function beginMove(logs: LogManager): Promise<LogCopy> {
@@ -464,90 +443,4 @@ it('records that a crash brings back from below the log start offset still have 
   fs.crash();
   const { log: recovered } = await start(fs);
   expect([recovered.logStartOffset, recovered.epochForOffset(0), recovered.epochForOffset(1)]).toEqual([0, 0, 1]);
-});
-
-it.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
-  ['a manifest write', (_, log) => log.saveManifest()],
-  ['the first compaction', (logs) => logs.compact()],
-])('a lost write is not taken for a gap after a change to compaction and %s', async (_, proceed) => {
-  const config = { segmentBytes: SIZE * 2, cleanupPolicy: new Set(['compact'] as const) };
-  for (let seed = 1; seed <= 30; seed++) {
-    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
-    const { logs, log } = await start(fs, { segmentBytes: SIZE * 2 });
-    // Stall the flush that follows a roll.
-    const writeFile = fs.writeFile.bind(fs);
-    fs.writeFile = (path, ...rest) => (path.endsWith('.index') ? new Promise(() => {}) : writeFile(path, ...rest));
-    await commit(log, values('v', 9));
-    log.updateConfig({ ...log.config, ...config });
-    void proceed(logs, log);
-    await drain();
-    fs.crash();
-    fs.writeFile = writeFile;
-    const { log: recovered } = await start(fs, config);
-    expect(await valuesIn(recovered), `seed ${seed}`).toEqual(values('v', recovered.logEndOffset));
-  }
-});
-
-it.each<[string, (log: Log) => Promise<unknown>]>([
-  ['a truncation', (log) => log.truncateTo(1)],
-  ['a reset', (log) => log.truncateFullyAndStartAt(10)],
-  ['a manifest write', (log) => log.saveManifest()],
-])('%s fails if the flush that it has waited for fails', async (_, change) => {
-  const fs = new MemoryFileSystem({ takeTime: (_, path) => drain(path === '/data' ? 300 : 0) });
-  const { log } = await start(fs);
-  await commit(log, values('v', 3));
-  fs.inject({ operation: 'syncDirectory', path: /^\/data$/, code: 'EIO', times: 1 });
-  const outcomes = await Promise.allSettled([log.flush(), change(log)]);
-  expect(outcomes).toMatchObject(Array(2).fill({ reason: { error: 'KAFKA_STORAGE_ERROR' } }));
-});
-
-it('a producer snapshot from beyond the last batch does not hide later batches', async () => {
-  const fs = new MemoryFileSystem();
-  const config = { cleanupPolicy: new Set(['compact'] as const) };
-  const first = await start(fs, config);
-  await first.log.appendAsFollower(Buffer.concat([batch(['v0']), batch(['v3'], { baseOffset: 3 })]));
-  await first.log.truncateTo(3);
-  await first.logs.close();
-  const second = await start(fs, config);
-  expect(second.log.logEndOffset).toBe(1);
-  await second.log.appendAsFollower(produced(7, 0, ['once', 'only'], { baseOffset: 1 }));
-  await second.logs.close();
-  const { log } = await start(fs, config);
-  expect(await append(log, produced(7, 0, ['once', 'only']))).toMatchObject({ isDuplicate: true });
-});
-
-it.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
-  ['a manifest write', (_, log) => log.saveManifest()],
-  ['a compaction that stalls', (logs) => logs.compact()],
-])('damage to a recovered segment is reported after a change to compaction and %s', async (_, proceed) => {
-  const fs = new MemoryFileSystem();
-  const [writeFile, openFile] = [fs.writeFile.bind(fs), fs.open.bind(fs)] as const;
-  fs.writeFile = (path, ...rest) => (path.endsWith('.index') ? new Promise(() => {}) : writeFile(path, ...rest));
-  await commit((await start(fs, { segmentBytes: SIZE * 2 })).log, values('v', 5));
-  fs.kill();
-  fs.writeFile = writeFile;
-  fs.open = (path, ...rest) => (path.endsWith('.cleaned') ? new Promise(() => {}) : openFile(path, ...rest));
-  const config = { cleanupPolicy: new Set(['compact'] as const) };
-  const { logs, log } = await start(fs, config);
-  log.updateHighWatermark(5);
-  void proceed(logs, log);
-  await drain();
-  fs.kill();
-  await fs.writeFile(`${log.directory}/00000000000000000002.log`, batch(['v2'], { baseOffset: 2 }));
-  expect((await start(fs, config)).log.damagedFrom).toBe(3);
-});
-
-it('damage to flushed records that were deleted costs no others after a power failure', async () => {
-  const fs = new MemoryFileSystem({ tracksDurability: true });
-  const { log } = await start(fs, { segmentBytes: SIZE * 2 });
-  await commit(log, values('v', 5));
-  await log.flush();
-  log.incrementLogStartOffset(4);
-  await log.saveManifest();
-  await drain();
-  fs.crash();
-  const path = `${log.directory}/00000000000000000000.log`;
-  await fs.writeFile(path, (await fs.readFile(path)).subarray(0, SIZE + 9));
-  const { log: recovered } = await start(fs);
-  expect([await valuesIn(recovered), recovered.damagedFrom]).toEqual([['v4'], undefined]);
 });

@@ -680,7 +680,8 @@ describe('a log directory stays online', () => {
     const { logs, log } = await threeSegments();
     log.updateConfig({ ...log.config, cleanupPolicy: new Set(['compact']) });
     const { compactable } = log;
-    const check = await compactable.begin();
+    const check = compactable.watch();
+    await compactable.settled();
     const old = compactable.sealedSegments(0);
     const cleaned = await compactable.newCleaned(old[0]!);
     log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) });

@@ -47,6 +47,8 @@ export interface DirtyPart {
   /** Everything before this offset is already compacted. */
   readonly firstDirtyOffset: number;
   readonly firstUncleanableOffset: number;
+  /** Throws `CompactionAborted` once these offsets are out of date (see `CompactableLog.watch`). */
+  readonly check: () => void;
 }
 
 export interface CleanResult {
@@ -61,7 +63,9 @@ export interface CleanResult {
  * `ExecutorError`, or a file system error. Even after a failure, each segment is either unchanged or fully replaced.
  */
 export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: CleanerOptions): Promise<CleanResult> {
-  const check = await log.begin();
+  const { check } = dirty;
+  await log.settled();
+  check();
   const { executor, mapBytes, mapLoadFactor, ioBytes, clock } = options;
   const ringBytes = Math.max(ioBytes, MIN_RING_BYTES);
   const input: CompactionInput = {

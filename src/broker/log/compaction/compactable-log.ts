@@ -81,9 +81,12 @@ export class CompactableLog {
    * Flushes the sealed segments and stores their sizes in the manifest. Call this before anything else shows that the
    * log may have gaps, or recovery would take the lost end of a segment for one.
    */
-  async listAsFlushed(): Promise<void> {
-    await this.#state.flushTo(this.logEndOffset);
-    await this.#alone(async (resumeAppends) => void (await this.#state.saveStart(resumeAppends)));
+  listAsFlushed(): Promise<void> {
+    return this.#alone(async (resumeAppends) => {
+      resumeAppends();
+      await this.#state.flushTo(this.logEndOffset);
+      await this.#state.saveManifest();
+    });
   }
 
   /**
@@ -109,20 +112,19 @@ export class CompactableLog {
     return abortedSlices(this.#state.segments.values(), to);
   }
 
-  /**
-   * Starts a compaction, after waiting for the files of sealed segments to be finalized. Returns a function that throws
-   * `CompactionAborted` if the log has since been truncated or closed.
-   */
-  async begin(): Promise<() => void> {
+  /** Returns a function that throws `CompactionAborted` if the log has since been truncated, closed or reconfigured. */
+  watch(): () => void {
     const { truncations } = this.#state;
-    const check = (): void => {
+    return () => {
       const { life, config } = this.#state;
       if (life === 'open' && truncations === this.#state.truncations && config.cleanupPolicy.has('compact')) return;
       throw new CompactionAborted(`${this.name} was truncated, closed or reconfigured during its compaction`);
     };
-    await this.#state.backgroundDone();
-    check();
-    return check;
+  }
+
+  /** Resolves when the files of the sealed segments are complete. */
+  settled(): Promise<void> {
+    return this.#state.backgroundDone();
   }
 
   /** Creates an empty segment that will replace the segments starting at `first`. */

@@ -26,6 +26,7 @@ export async function dirtyRange(
   checkpoint: number | undefined,
   nowMs: number,
 ): Promise<DirtyRange> {
+  const check = log.watch();
   const { firstDirtyOffset, resetReason } = firstDirty(log, checkpoint);
   const dirty = log.sealedSegments(firstDirtyOffset);
   const bound = Math.min(log.lastStableOffset, log.activeOffset, await lagBound(log, dirty, nowMs));
@@ -39,6 +40,7 @@ export async function dirtyRange(
   return {
     firstDirtyOffset,
     firstUncleanableOffset,
+    check,
     cleanableBytes,
     totalBytes,
     ratio: totalBytes === 0 ? 0 : cleanableBytes / totalBytes,

@@ -176,7 +176,8 @@ export class LogCleaner {
     return recoveredMs;
   }
 
-  async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
+  async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason, check }: DirtyRange): Promise<void> {
+    check();
     // Do not warn if the log also has the `delete` policy. Retention regularly advances the log start offset past the
     // cleaner checkpoint, so resetting the checkpoint is normal.
     if (!log.config.cleanupPolicy.has('delete')) {
@@ -196,6 +197,7 @@ export class LogCleaner {
       // This entry is the only evidence of gaps that survives a hand-over to Apache Kafka and back.
       if (checkpoint.cleanerOffset(log.topicPartition) === undefined) {
         await log.compactable.listAsFlushed();
+        range.check();
         await checkpoint.setCleanerOffset(log.topicPartition, range.firstDirtyOffset);
       }
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
@@ -217,6 +219,7 @@ export class LogCleaner {
         },
       });
       this.#failures.delete(log);
+      range.check();
       await checkpoint.setCleanerOffset(log.topicPartition, endOffset);
       const ms = Math.round(clock.monotonic() - startMs);
       const from = range.firstDirtyOffset;

@@ -202,7 +202,8 @@ export class LogDirectory {
     const names = partitions.map(partitionName);
     const edits = CHECKPOINTS.map((checkpoint) => {
       const written = this.#checkpoints.get(checkpoint);
-      const known = names.filter((name) => written?.has(name) === true);
+      const queued = this.#edits.get(checkpoint)?.entries;
+      const known = names.filter((name) => written?.has(name) === true || queued?.has(name) === true);
       // If a write is in progress or has failed, the file may still have entries that are no longer in memory.
       const isFileCurrent = !this.#writes.has(checkpoint) || this.#lastWritten.has(checkpoint);
       return known.length === 0 && isFileCurrent

@@ -109,7 +109,9 @@ export class LogDiscovery {
     const { logs, opener, directories, fs, logger } = this.#options;
     const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
-    const topicId = await this.#topicIdIn(directory, topicPartition);
+    // The inventory comes first, because the metadata may have a new topic with the same name.
+    const knownId = home.inventory.topicIdOf(name) ?? this.#options.topicId?.(topicPartition.topic);
+    const topicId = await this.#topicIdIn(directory, knownId);
     if (topicId === ZERO_UUID && this.#isForeign(directory, topicPartition)) {
       logger.warn({ directory }, 'ignored a directory that is not a log');
       return;
@@ -163,6 +165,7 @@ export class LogDiscovery {
   /**
    * Restores a stray log if the metadata now assigns it to this directory. This happens if an earlier startup set it
    * aside based on stale metadata. A copy in another directory does not prevent that, because it may be an old one.
+   * It is also restored instead of creating an empty log in another directory, since the assignment may be outdated.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
@@ -170,7 +173,8 @@ export class LogDiscovery {
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
     const log = partitionName(topicPartition);
     const path = pathOf(topicPartition, home);
-    const isAssigned = home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id;
+    const assigned = assignedDirectory?.(topicId, topicPartition);
+    const isAssigned = assigned !== undefined && (assigned === home.id || this.#neverHad(assigned, log, topicId));
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
       await fs.rename(directory, path);
@@ -182,6 +186,16 @@ export class LogDiscovery {
     logger.warn(
       { directory },
       'a log was set aside and is not used; see "Logs set aside" in docs/troubleshooting.md before you delete it',
+    );
+  }
+
+  /** Whether the partition has no log, and the given log directory is online and shows no trace of one. */
+  #neverHad(directoryId: string, name: string, topicId: string): boolean {
+    const { directories, logs, unreadable } = this.#options;
+    const home = directories.all.find(({ id }) => id === directoryId);
+    if (home === undefined || home.isOffline || logs.has(name) || unreadable.has(name)) return false;
+    return (
+      !home.inventory.has(name, topicId) && !home.futures.some((each) => partitionName(each.topicPartition) === name)
     );
   }
 
@@ -278,7 +292,7 @@ export class LogDiscovery {
 
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
     const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
-    const topicId = await this.#topicIdIn(directory, topicPartition);
+    const topicId = await this.#topicIdIn(directory, this.#options.topicId?.(topicPartition.topic));
     if (topicId === ZERO_UUID || this.#isStray(topicId)) {
       tasks.start('removing the future replica of a deleted log', () =>
         removeLogFiles(fs, directory, home.orphanedFiles, logger),
@@ -296,16 +310,15 @@ export class LogDiscovery {
   }
 
   /**
-   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID that differs from the one in the
-   * cluster metadata by exactly one character also counts as corrupt.
+   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID that differs from `knownId` by
+   * exactly one character also counts as corrupt.
    */
-  async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
-    const { fs, topicId: idOf, logger } = this.#options;
+  async #topicIdIn(directory: string, knownId?: string): Promise<string> {
+    const { fs, logger } = this.#options;
     const { topicId, damage } = topicIdIn(fs, directory);
-    const named = topicPartition === undefined ? undefined : idOf?.(topicPartition.topic);
-    const isWrong = topicId === undefined ? damage !== undefined : differsInOneCharacter(topicId, named);
+    const isWrong = topicId === undefined ? damage !== undefined : differsInOneCharacter(topicId, knownId);
     if (!isWrong && damage === undefined) return topicId ?? ZERO_UUID;
-    const right = isWrong ? named : topicId;
+    const right = isWrong ? knownId : topicId;
     if (right === undefined) return ZERO_UUID;
     const path = `${directory}/${PARTITION_METADATA}`;
     await fs.replaceFile(path, formatPartitionMetadata(right));

@@ -239,6 +239,21 @@ export function emptyBatch({ offset, nextOffset, leaderEpoch }: Omit<DamagedPart
   return [buildBatch([], { baseOffset: offset, lastOffsetDelta, partitionLeaderEpoch: leaderEpoch })];
 }
 
+/**
+ * Raises the leader epoch of a segment that only covers a hole to `leaderEpoch`, that of the preceding batch. Such a
+ * segment is created before recovery has found the epochs that the checkpoint lacks.
+ */
+export async function raiseHoleEpoch(segment: Segment, leaderEpoch: number): Promise<void> {
+  if (segment.sizeInBytes !== BATCH_HEADER_BYTES) return;
+  const bytes = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
+  await segment.readInto(bytes, 0);
+  const batch = new BatchView(bytes);
+  if (frameFault(bytes, 0) !== undefined || !batch.isValid() || batch.count !== 0 || batch.producerId >= 0) return;
+  if (batch.partitionLeaderEpoch >= leaderEpoch) return;
+  batch.setPartitionLeaderEpoch(leaderEpoch);
+  await segment.write([bytes], 0);
+}
+
 async function writing<T>(fs: FileSystem, path: string, write: (file: File) => Promise<T>): Promise<T> {
   const file = await fs.open(path, { create: true });
   try {

@@ -306,6 +306,7 @@ export class MemoryFileSystem implements FileSystem {
   async syncDirectory(path: string): Promise<void> {
     const flush = this.#names.beginFlush(path);
     await this.#begin('syncDirectory', path);
+    if (!this.#names.has(path)) throw failure('ENOENT', path);
     flush();
   }
 

@@ -27,7 +27,7 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
   // Raise the segment size limit, so that compaction merges adjacent small segments.
   bench.log.updateConfig({ ...bench.log.config, segmentBytes: 4000 });
   await bench.log.flush();
-  await bench.log.compactable.begin();
+  await bench.log.compactable.settled();
   await fs.syncDirectory(DIRECTORY);
   return { ...bench, history };
 }

@@ -1,0 +1,316 @@
+/** Faults that need two things at once: a race between two operations, or a crash and a damaged file. */
+import { describe, expect, it } from 'vitest';
+import { batches } from '../../../protocol/records/batch.ts';
+import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
+import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { WriteBatch } from '../../../src/common/platform/files/write-batch.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, DIRECTORY, drain, NOW, produced, values, valuesIn } from './fixture.ts';
+import { commit, DURABLE, open, SIZE, start, TP } from './restarts.ts';
+
+const SMALL = { segmentBytes: SIZE * 2 };
+const COMPACT = { ...SMALL, cleanupPolicy: new Set(['compact'] as const) };
+const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
+const SECOND_SEGMENT = `${DIRECTORY}/00000000000000000002.log`;
+const MANIFEST = `${DIRECTORY}/.samsa-manifest`;
+/** Holding this stalls the flush that follows a roll. */
+const INDEX_WRITE = /^write .*\.index$/;
+
+/** A disk on which operations can be held. Those that are held at a crash never finish. */
+function newDisk(seed = 1) {
+  let held: { readonly pattern: RegExp; readonly until: Promise<void> } | undefined;
+  const fs = new MemoryFileSystem({
+    tracksDurability: true,
+    random: seededRandom(seed),
+    takeTime: async (operation, path) => (held?.pattern.test(`${operation} ${path}`) ? held.until : undefined),
+  });
+  return {
+    fs,
+    /** Holds the operations that match `operation path`, and returns a function that releases them. */
+    hold(pattern: RegExp): () => void {
+      let release = (): void => {};
+      held = { pattern, until: new Promise((resolve) => (release = resolve)) };
+      return release;
+    },
+    async crash(how: 'crash' | 'kill' = 'crash'): Promise<void> {
+      await drain();
+      held = undefined;
+      fs[how]();
+    },
+    async shorten(path: string, bytes: number): Promise<void> {
+      await fs.writeFile(path, (await fs.readFile(path)).subarray(0, bytes), { sync: true });
+    },
+  };
+}
+
+const at = (baseOffset: number, partitionLeaderEpoch: number) => batch(['v0'], { baseOffset, partitionLeaderEpoch });
+
+describe.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
+  ['a manifest write', (_, log) => log.saveManifest()],
+  ['the start of a compaction', (logs) => logs.compact()],
+])('after a change to compaction and %s', (_, proceed) => {
+  it('a lost write is not taken for a gap', async () => {
+    for (let seed = 1; seed <= 15; seed++) {
+      const { fs, hold, crash } = newDisk(seed);
+      const { logs, log } = await start(fs, SMALL);
+      hold(INDEX_WRITE);
+      await commit(log, values('v', 9));
+      log.updateConfig({ ...log.config, ...COMPACT });
+      void proceed(logs, log);
+      await crash();
+      const { log: recovered } = await start(fs, COMPACT);
+      expect(await valuesIn(recovered), `seed ${seed}`).toEqual(values('v', recovered.logEndOffset));
+    }
+  });
+
+  it('damage to a recovered segment is reported', async () => {
+    const { fs, hold, crash, shorten } = newDisk();
+    hold(INDEX_WRITE);
+    await commit((await start(fs, SMALL)).log, values('v', 5));
+    await crash('kill');
+    const { logs, log } = await start(fs, COMPACT);
+    log.updateHighWatermark(5);
+    hold(/\.cleaned$/);
+    void proceed(logs, log);
+    await crash('kill');
+    await shorten(SECOND_SEGMENT, SIZE);
+    expect((await start(fs, COMPACT)).log.damagedFrom).toBe(3);
+  });
+});
+
+describe('once a flush fails', () => {
+  it.each<[string, (log: Log, fs: MemoryFileSystem) => Promise<unknown>]>([
+    ['a truncation', (log) => log.truncateTo(1)],
+    ['a reset', (log) => log.truncateFullyAndStartAt(10)],
+    ['a manifest write', (log) => log.saveManifest()],
+    ['a batched close', async (log, fs) => log.close(await WriteBatch.begin(fs, '/data'))],
+  ])('%s that has waited for it fails too', async (_, change) => {
+    const { fs, hold } = newDisk();
+    const { log } = await start(fs);
+    await commit(log, values('v', 3));
+    const release = hold(/^syncDirectory \/data$/);
+    fs.inject({ operation: 'syncDirectory', path: /^\/data$/, code: 'EIO', times: 1 });
+    const outcomes = Promise.allSettled([log.flush(), change(log, fs)]);
+    await drain().then(release);
+    expect(await outcomes).toMatchObject(Array(2).fill({ reason: { error: 'KAFKA_STORAGE_ERROR' } }));
+  });
+
+  it('a journal checkpoint that has waited for it does not advance the recovery point', async () => {
+    const { fs, hold } = newDisk();
+    const { log } = await start(fs, DURABLE);
+    await commit(log, ['v0', 'v1']);
+    const before = log.recoveryPoint;
+    const release = hold(/^sync .*\.log$/);
+    const flushing = log.flush();
+    await commit(log, values('w', 40));
+    fs.inject({ operation: 'sync', path: /\.log$/, code: 'EIO', times: 1 });
+    release();
+    await expect(flushing).rejects.toThrow('EIO');
+    await drain();
+    expect(log.recoveryPoint).toBe(before);
+  });
+});
+
+describe('a flush does not take the log directory offline', () => {
+  it('while its log is being deleted', async () => {
+    const { fs, hold } = newDisk();
+    const { logs, log } = await start(fs);
+    await commit(log, ['v0']);
+    const finishRename = hold(/^rename .*orders-0/);
+    const deleting = logs.delete([TP]);
+    await drain();
+    const finishFlush = hold(/^syncDirectory .*orders-0/);
+    const flushing = log.flush();
+    await drain().then(finishRename);
+    await drain().then(finishFlush);
+    await Promise.allSettled([deleting, flushing]);
+    expect(logs.directories()[0]!.isOffline).toBe(false);
+  });
+
+  it('after its log was removed', async () => {
+    const clock = new SimulatedClock(NOW);
+    const { logs, log } = await start(newDisk().fs, { fileDeleteDelayMs: 1 }, { clock });
+    await commit(log, ['v0']);
+    await logs.delete([TP]);
+    await clock.advance(1);
+    await drain();
+    await Promise.allSettled([log.flush()]);
+    expect(logs.directories()[0]!.isOffline).toBe(false);
+  });
+});
+
+it('a compaction that a truncation has overtaken does not let uncommitted records replace committed ones', async () => {
+  const { fs, hold } = newDisk();
+  const { logs, log } = await start(fs, COMPACT);
+  await commit(log, values('v', 9));
+  await drain();
+  const release = hold(/^sync .*cleaner-offset/);
+  const compacting = logs.compact();
+  await drain();
+  await log.truncateTo(1);
+  for (const value of ['v0', ...values('w', 7)]) await append(log, batch([value]));
+  release();
+  await compacting;
+  await log.truncateTo(1);
+  expect(await valuesIn(log)).toEqual(['v0']);
+});
+
+it('a producer snapshot from beyond the last batch does not hide later batches', async () => {
+  const { fs } = newDisk();
+  const first = await start(fs, COMPACT);
+  await first.log.appendAsFollower(Buffer.concat([at(0, 0), at(3, 0)]));
+  await first.log.truncateTo(3);
+  await first.logs.close();
+  const second = await start(fs);
+  expect(second.log.logEndOffset).toBe(1);
+  await second.log.appendAsFollower(produced(7, 0, ['once', 'only'], { baseOffset: 1 }));
+  await second.logs.close();
+  const { log } = await start(fs);
+  expect(await append(log, produced(7, 0, ['once', 'only']))).toMatchObject({ isDuplicate: true });
+});
+
+it('a gap that a truncation has left is not taken for damage when the manifest is lost', async () => {
+  const { fs } = newDisk();
+  const { logs, log } = await start(fs, COMPACT);
+  await log.appendAsFollower(Buffer.concat([at(0, 0), at(3, 0)]));
+  await log.truncateTo(3);
+  await log.appendAsFollower(Buffer.concat([at(3, 1), at(4, 1)]));
+  await logs.close();
+  for (const path of [MANIFEST, FIRST_SEGMENT.replace('.log', '.index')]) await fs.remove(path);
+  const { log: recovered } = await start(fs);
+  expect([recovered.damagedFrom, recovered.logEndOffset]).toEqual([undefined, 5]);
+});
+
+it('a log with a torn topic ID is not taken for that of a new topic with the same name', async () => {
+  const { fs, shorten } = newDisk();
+  const { logs, log } = await start(fs);
+  await commit(log, ['v0']);
+  await logs.close();
+  await shorten(`${DIRECTORY}/partition.metadata`, 30);
+  const newId = 'AFPpPkkETgKu4FkSwtEJAA';
+  const metadata = { topicId: () => newId, topicName: (id: string) => (id === newId ? TP.topic : undefined) };
+  expect((await open(fs, {}, metadata)).get(TP)).toBeUndefined();
+});
+
+describe('deleted records', () => {
+  it.each<[string, (log: Log) => Promise<unknown>]>([
+    ['DeleteRecords', (log) => log.saveManifest()],
+    ['an interrupted retention', (log) => log.deleteOldSegments()],
+  ])('that are damaged after %s cost no others', async (_, proceed) => {
+    const { fs, hold, crash, shorten } = newDisk();
+    const { log } = await start(fs, SMALL);
+    await commit(log, values('v', 5));
+    await log.flush();
+    await drain();
+    log.incrementLogStartOffset(4);
+    hold(/^rename .*\.(log|index|deleted)$/);
+    void proceed(log);
+    await crash();
+    await shorten(FIRST_SEGMENT, SIZE + 9);
+    const { log: recovered } = await start(fs);
+    expect([await valuesIn(recovered), recovered.damagedFrom]).toEqual([['v4'], undefined]);
+  });
+
+  it('that a power failure has lost cost no others when the manifest is lost later', async () => {
+    for (let seed = 1; seed <= 15; seed++) {
+      const { fs, hold, crash } = newDisk(seed);
+      const { log } = await start(fs, SMALL);
+      hold(INDEX_WRITE);
+      await commit(log, values('v', 5));
+      log.incrementLogStartOffset(4);
+      await log.saveManifest();
+      await crash();
+      const second = await start(fs, SMALL);
+      await commit(second.log, ['flushed']);
+      await second.log.flush();
+      await crash();
+      await fs.remove(MANIFEST);
+      expect(await valuesIn((await start(fs, SMALL)).log), `seed ${seed}`).toContain('flushed');
+    }
+  });
+
+  /** Creates a log with a hole at offset 1, and deletes the records below `startOffset`. */
+  async function withDeletedHole(disk: ReturnType<typeof newDisk>, config: object, startOffset: number) {
+    const first = await start(disk.fs, config);
+    await commit(first.log, values('v', 7));
+    await first.logs.close();
+    await disk.shorten(FIRST_SEGMENT, SIZE + 9);
+    const { log } = await start(disk.fs, config);
+    expect(log.damagedFrom).toBe(1);
+    log.updateHighWatermark(7);
+    log.incrementLogStartOffset(startOffset);
+    return log;
+  }
+
+  it('return with their hole if retention is interrupted and the manifest is lost', async () => {
+    const disk = newDisk();
+    const log = await withDeletedHole(disk, SMALL, 2);
+    disk.hold(/^rename .*0\.(log|index)(\.deleted)?$/);
+    void log.deleteOldSegments();
+    await disk.crash('kill');
+    await disk.fs.remove(MANIFEST);
+    const { log: recovered } = await start(disk.fs, SMALL);
+    expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([0, 1]);
+  });
+
+  it('leave no hole in a tiered log if local retention is interrupted', async () => {
+    const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: SIZE, copyLagMs: 0, copyLagBytes: 0 };
+    const disk = newDisk();
+    const log = await withDeletedHole(disk, { ...SMALL, tiering }, 2);
+    const remote: Pick<RemotePart, 'copiedUntil'> = { copiedUntil: () => 6 };
+    log.tiered.remote = remote as RemotePart;
+    disk.hold(/^rename .*\.log\.(damaged|tmp)$/);
+    void log.deleteOldSegments();
+    await disk.crash();
+    const { log: recovered } = await start(disk.fs, { ...SMALL, tiering });
+    expect([recovered.logStartOffset, recovered.localStartOffset, recovered.damagedFrom]).toEqual([2, 6, undefined]);
+  });
+
+  it('pass no stale leader epoch on to new ones', async () => {
+    const { fs, crash } = newDisk();
+    const first = await start(fs, { retentionBytes: 0 });
+    await first.log.appendAsFollower(Buffer.concat([at(0, 0), at(1, 0)]));
+    first.log.updateHighWatermark(2);
+    await first.log.deleteOldSegments();
+    await crash('kill');
+    // The checkpoint still has an epoch whose records were truncated.
+    await fs.writeFile(`${DIRECTORY}/leader-epoch-checkpoint`, '0\n2\n0 0\n2 1\n');
+    const { log } = await start(fs);
+    await log.appendAsFollower(at(2, 1));
+    expect(log.epochForOffset(2)).toBe(1);
+  });
+});
+
+it('the batch that replaces a lost segment has the leader epoch that recovery finds before it', async () => {
+  const { fs, crash } = newDisk();
+  const first = await start(fs, SMALL);
+  for (const [offset, epoch] of [1, 2, 2, 2, 2].entries()) await first.log.appendAsFollower(at(offset, epoch));
+  await crash('kill');
+  await fs.writeFile(`${DIRECTORY}/leader-epoch-checkpoint`, '0\n1\n1 0\n');
+  await fs.remove(SECOND_SEGMENT);
+  const { log } = await start(fs, SMALL);
+  const [hole] = batches(await fs.readFile(SECOND_SEGMENT));
+  expect([log.damagedFrom, log.epochForOffset(1), hole!.partitionLeaderEpoch]).toEqual([2, 2, 2]);
+});
+
+describe('a log that was set aside, and is assigned to another directory,', () => {
+  const DISKS = { dirs: ['/data', '/other'], directoryIds: new Map(['/data', '/other'].map((path) => [path, path])) };
+
+  it.each([
+    ['is restored if that directory has never had the log', '/other', ['v0']],
+    ['stays aside if that directory is absent', '/absent', undefined],
+  ])('%s', async (_, assigned, expected) => {
+    const { fs } = newDisk();
+    const first = await start(fs, {}, DISKS);
+    await commit(first.log, ['v0']);
+    await first.logs.close();
+    await (await open(fs, {}, { ...DISKS, topicName: () => undefined })).close();
+    const log = (await open(fs, {}, { ...DISKS, topicName: () => TP.topic, assignedDirectory: () => assigned })).get(
+      TP,
+    );
+    expect(log && (await valuesIn(log))).toEqual(expected);
+  });
+});
