@@ -222,7 +222,8 @@ export class TieredLog {
       state.segments.higher(baseOffset)?.[0] ?? Number.POSITIVE_INFINITY;
     const deletable = due.filter((segment) => endOf(segment) <= copiedUntil);
     if (deletable.length === 0 || !isUnchanged()) return 0;
-    await this.settleAt(endOf(deletable.at(-1)!));
+    // A crash can leave any of these segments as the first, which then needs its producer snapshot.
+    for (const offset of deletable.map(endOf)) await this.settleAt(offset);
     return this.#alone('delete old segments of', async (resumeAppends) => {
       resumeAppends();
       return isUnchanged() ? this.#shortener.removeOldest(deletable, limits) : 0;

@@ -444,3 +444,15 @@ it('records that a crash brings back from below the log start offset still have 
   const { log: recovered } = await start(fs);
   expect([recovered.logStartOffset, recovered.epochForOffset(0), recovered.epochForOffset(1)]).toEqual([0, 0, 1]);
 });
+
+it('a resumed move does not keep truncated records whose offsets are now a gap', async () => {
+  const fs = new MemoryFileSystem();
+  const config = { cleanupPolicy: new Set(['compact'] as const) };
+  const { logs, log } = await start(fs, config, TWO_DISKS);
+  await commit(log, ['kept', 'cut']);
+  await beginMove(logs);
+  await log.truncateTo(1);
+  await log.appendAsFollower(batch(['new'], { baseOffset: 2, partitionLeaderEpoch: 1 }));
+  fs.kill();
+  expect(await valuesIn(await move(await open(fs, config, TWO_DISKS)))).toEqual(['kept', 'new']);
+});

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
+import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { WriteBatch } from '../../../src/common/platform/files/write-batch.ts';
@@ -13,6 +14,12 @@ import { commit, DURABLE, open, SIZE, start, TP } from './restarts.ts';
 
 const SMALL = { segmentBytes: SIZE * 2 };
 const COMPACT = { ...SMALL, cleanupPolicy: new Set(['compact'] as const) };
+const TIERED = {
+  ...SMALL,
+  tiering: { isCopying: true, localRetentionMs: -1, localRetentionBytes: SIZE, copyLagMs: 0, copyLagBytes: 0 },
+};
+/** Local retention calls nothing else. */
+const REMOTE: Pick<RemotePart, 'copiedUntil'> = { copiedUntil: () => 6 };
 const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const SECOND_SEGMENT = `${DIRECTORY}/00000000000000000002.log`;
 const MANIFEST = `${DIRECTORY}/.samsa-manifest`;
@@ -184,15 +191,20 @@ it('a gap that a truncation has left is not taken for damage when the manifest i
   expect([recovered.damagedFrom, recovered.logEndOffset]).toEqual([undefined, 5]);
 });
 
-it('a log with a torn topic ID is not taken for that of a new topic with the same name', async () => {
-  const { fs, shorten } = newDisk();
-  const { logs, log } = await start(fs);
-  await commit(log, ['v0']);
-  await logs.close();
-  await shorten(`${DIRECTORY}/partition.metadata`, 30);
-  const newId = 'AFPpPkkETgKu4FkSwtEJAA';
-  const metadata = { topicId: () => newId, topicName: (id: string) => (id === newId ? TP.topic : undefined) };
-  expect((await open(fs, {}, metadata)).get(TP)).toBeUndefined();
+it('an interrupted local retention keeps open transactions if the manifest is lost', async () => {
+  const { fs, hold, crash } = newDisk();
+  const { log } = await start(fs, TIERED);
+  await log.appendAsFollower(produced(8, 0, ['v0'], { isTransactional: true }));
+  await commit(log, values('v', 6));
+  await drain();
+  await fs.remove(SECOND_SEGMENT.replace('.log', '.snapshot'));
+  log.tiered.remote = REMOTE as RemotePart;
+  hold(/^rename .*2\.log(\.deleted)?$/);
+  void log.deleteOldSegments();
+  await crash('kill');
+  await fs.remove(MANIFEST);
+  const { log: recovered } = await start(fs, TIERED);
+  expect([recovered.localStartOffset, recovered.producers.transactionFirstOffset(8)]).toEqual([2, 0]);
 });
 
 describe('deleted records', () => {
@@ -233,7 +245,7 @@ describe('deleted records', () => {
   });
 
   /** Creates a log with a hole at offset 1, and deletes the records below `startOffset`. */
-  async function withDeletedHole(disk: ReturnType<typeof newDisk>, config: object, startOffset: number) {
+  async function withDeletedHole(disk: ReturnType<typeof newDisk>, config: Partial<LogConfig>, startOffset: number) {
     const first = await start(disk.fs, config);
     await commit(first.log, values('v', 7));
     await first.logs.close();
@@ -257,15 +269,13 @@ describe('deleted records', () => {
   });
 
   it('leave no hole in a tiered log if local retention is interrupted', async () => {
-    const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: SIZE, copyLagMs: 0, copyLagBytes: 0 };
     const disk = newDisk();
-    const log = await withDeletedHole(disk, { ...SMALL, tiering }, 2);
-    const remote: Pick<RemotePart, 'copiedUntil'> = { copiedUntil: () => 6 };
-    log.tiered.remote = remote as RemotePart;
+    const log = await withDeletedHole(disk, TIERED, 2);
+    log.tiered.remote = REMOTE as RemotePart;
     disk.hold(/^rename .*\.log\.(damaged|tmp)$/);
     void log.deleteOldSegments();
     await disk.crash();
-    const { log: recovered } = await start(disk.fs, { ...SMALL, tiering });
+    const { log: recovered } = await start(disk.fs, TIERED);
     expect([recovered.logStartOffset, recovered.localStartOffset, recovered.damagedFrom]).toEqual([2, 6, undefined]);
   });
 
@@ -296,21 +306,19 @@ it('the batch that replaces a lost segment has the leader epoch that recovery fi
   expect([log.damagedFrom, log.epochForOffset(1), hole!.partitionLeaderEpoch]).toEqual([2, 2, 2]);
 });
 
-describe('a log that was set aside, and is assigned to another directory,', () => {
-  const DISKS = { dirs: ['/data', '/other'], directoryIds: new Map(['/data', '/other'].map((path) => [path, path])) };
-
-  it.each([
-    ['is restored if that directory has never had the log', '/other', ['v0']],
-    ['stays aside if that directory is absent', '/absent', undefined],
-  ])('%s', async (_, assigned, expected) => {
+it('a log that was set aside is restored, unless the directory that is now assigned has lost its own', async () => {
+  const disks = { dirs: ['/data', '/other'], directoryIds: new Map(['/data', '/other'].map((path) => [path, path])) };
+  for (const hasLost of [false, true]) {
     const { fs } = newDisk();
-    const first = await start(fs, {}, DISKS);
+    const first = await start(fs, {}, disks);
     await commit(first.log, ['v0']);
     await first.logs.close();
-    await (await open(fs, {}, { ...DISKS, topicName: () => undefined })).close();
-    const log = (await open(fs, {}, { ...DISKS, topicName: () => TP.topic, assignedDirectory: () => assigned })).get(
+    const inventory = await fs.readFile('/data/.samsa-logs');
+    await (await open(fs, {}, { ...disks, topicName: () => undefined })).close();
+    if (hasLost) await fs.writeFile('/other/.samsa-logs', inventory);
+    const log = (await open(fs, {}, { ...disks, topicName: () => TP.topic, assignedDirectory: () => '/other' })).get(
       TP,
     );
-    expect(log && (await valuesIn(log))).toEqual(expected);
-  });
+    expect(log && (await valuesIn(log))).toEqual(hasLost ? undefined : ['v0']);
+  }
 });

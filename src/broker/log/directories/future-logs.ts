@@ -7,6 +7,7 @@
  * the directory that the metadata assigns.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { batches } from '../../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -165,10 +166,12 @@ export class FutureLogs {
       // offline, compaction may have removed tombstones for keys that the future log still contains, and the broker
       // cannot tell whether it did.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
+      // A gap before the first batch of the next epoch hides where the future log's last epoch really ended.
+      const mayDiverge = await hasGapAt(current.log, Math.min(end, current.log.logEndOffset) - 1);
       // The future log may have the only copy of records that the current log has lost to disk damage.
       const isLoss = current.log.damagedFrom !== undefined;
       const discard = isLoss ? { reason: 'the log that it copies is damaged', isLoss } : undefined;
-      await held.log.truncateTo(mayLackTombstones ? 0 : end, discard);
+      await held.log.truncateTo(mayLackTombstones || mayDiverge ? 0 : end, discard);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
     }
   }
@@ -285,6 +288,14 @@ function copyState(from: Log, to: Log): void {
  */
 function contains(copy: Log, log: Log): boolean {
   return intactEnd(copy, commonEnd(log, copy)) >= log.logEndOffset;
+}
+
+/** Whether the local log skips `offset`. An unreadable batch counts as a gap. */
+async function hasGapAt(log: Log, offset: number): Promise<boolean> {
+  if (!log.mayHaveGaps || offset < log.localStartOffset) return false;
+  const read = await log.read(offset, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' }).catch(() => undefined);
+  const [first] = batches(Buffer.concat(read?.records ?? []));
+  return first === undefined || first.baseOffset > offset;
 }
 
 /** The offset, at most `limit`, below which the log has no hole and no missing end. */

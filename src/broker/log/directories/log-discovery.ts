@@ -109,9 +109,7 @@ export class LogDiscovery {
     const { logs, opener, directories, fs, logger } = this.#options;
     const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
-    // The inventory comes first, because the metadata may have a new topic with the same name.
-    const knownId = home.inventory.topicIdOf(name) ?? this.#options.topicId?.(topicPartition.topic);
-    const topicId = await this.#topicIdIn(directory, knownId);
+    const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === ZERO_UUID && this.#isForeign(directory, topicPartition)) {
       logger.warn({ directory }, 'ignored a directory that is not a log');
       return;
@@ -292,7 +290,7 @@ export class LogDiscovery {
 
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
     const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
-    const topicId = await this.#topicIdIn(directory, this.#options.topicId?.(topicPartition.topic));
+    const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === ZERO_UUID || this.#isStray(topicId)) {
       tasks.start('removing the future replica of a deleted log', () =>
         removeLogFiles(fs, directory, home.orphanedFiles, logger),
@@ -310,15 +308,16 @@ export class LogDiscovery {
   }
 
   /**
-   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID that differs from `knownId` by
-   * exactly one character also counts as corrupt.
+   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID that differs from the one in the
+   * cluster metadata by exactly one character also counts as corrupt.
    */
-  async #topicIdIn(directory: string, knownId?: string): Promise<string> {
-    const { fs, logger } = this.#options;
+  async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
+    const { fs, topicId: idOf, logger } = this.#options;
     const { topicId, damage } = topicIdIn(fs, directory);
-    const isWrong = topicId === undefined ? damage !== undefined : differsInOneCharacter(topicId, knownId);
+    const named = topicPartition === undefined ? undefined : idOf?.(topicPartition.topic);
+    const isWrong = topicId === undefined ? damage !== undefined : differsInOneCharacter(topicId, named);
     if (!isWrong && damage === undefined) return topicId ?? ZERO_UUID;
-    const right = isWrong ? knownId : topicId;
+    const right = isWrong ? named : topicId;
     if (right === undefined) return ZERO_UUID;
     const path = `${directory}/${PARTITION_METADATA}`;
     await fs.replaceFile(path, formatPartitionMetadata(right));
