@@ -5,6 +5,7 @@
  * table in `recovery/decision.ts` handles each fault. Kafka's `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import { IntegerSet } from '../../common/collections/safe-keys.ts';
@@ -26,7 +27,7 @@ import {
   isTornEnd,
   type KeptBytes,
   keepBytes,
-  raiseHoleEpoch,
+  raiseEpoch,
   recordHole,
   takeOut,
   wasWritten,
@@ -181,8 +182,8 @@ class LogLoader {
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     const start = this.#start;
-    // The last epoch of the deleted records may be stale, since no batch is left to correct it.
-    if (start === logEndOffset) this.#epochs.clear();
+    // The last epoch of the deleted records may be stale if no batch is left to correct it.
+    if (start === logEndOffset && start === this.#segments.first()![0]) this.#epochs.clear();
     else this.#epochs.truncateFromStart(start);
     const names = this.#hasLostRecords ? this.#listNames() : this.#names;
     const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
@@ -687,9 +688,15 @@ class LogLoader {
     if (segment.sizeInBytes === 0) return recovery.run();
     // Retention, compaction and mirrors take the modification time for the time of the last append.
     return keepingModifiedTime(this.#storage.fs, segment.path('.log'), async () => {
-      await raiseHoleEpoch(segment, this.#epochBefore(segment.baseOffset));
+      if (this.#isOnlyHole(segment, limit)) await raiseEpoch(segment, this.#epochBefore(segment.baseOffset));
       return recovery.run();
     });
+  }
+
+  #isOnlyHole({ baseOffset, sizeInBytes }: Segment, limit = baseOffset): boolean {
+    if (sizeInBytes !== BATCH_HEADER_BYTES) return false;
+    const holes = this.#listNames().flatMap((name) => offsetOfKept(name, '.damaged') ?? []);
+    return holes.some((offset) => offset >= baseOffset && offset < limit);
   }
 
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */

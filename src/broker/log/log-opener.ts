@@ -150,10 +150,11 @@ export class LogOpener {
       keptWrites: home.keptWrites,
       manifest: home.wasUsedByOther ? 'outdated' : 'current',
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset, endsInGap) => {
-        const cleanerOffset = home.cleanerOffset(topicPartition);
-        if (cleanerOffset === undefined ? endsInGap : cleanerOffset > lastSegmentOffset) {
-          await home.setCleanerOffset(topicPartition, Math.min(cleanerOffset ?? 0, lastSegmentOffset));
+      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset, dirtyFrom) => {
+        const stored = home.cleanerOffset(topicPartition);
+        const cleanerOffset = stored === undefined ? dirtyFrom : Math.min(stored, lastSegmentOffset);
+        if (cleanerOffset !== undefined && cleanerOffset !== stored) {
+          await home.setCleanerOffset(topicPartition, cleanerOffset);
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
         await home.lowerLogStart(topicPartition, logStartOffset);

@@ -62,13 +62,13 @@ export interface LogOptions {
   /**
    * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
    * offset have each been lowered to at most the corresponding argument.
-   * @param endsInGap whether the log will end in a gap, so that the cleaner checkpoint must list it (see `wasCompacted`)
+   * @param dirtyFrom set if the log will end in a gap. The cleaner checkpoint must then list it (see `wasCompacted`).
    */
   readonly onTruncation?: (
     lastSegmentOffset: number,
     recoveryPoint: number,
     logStartOffset: number,
-    endsInGap: boolean,
+    dirtyFrom?: number,
   ) => Promise<void>;
   /** True if the log's directory has just been created. */
   readonly isNew?: boolean;

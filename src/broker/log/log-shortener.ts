@@ -152,7 +152,8 @@ export class LogShortener {
         log.endsInGap(target.recordsEnd ?? offset, offset);
         this.#nextStart = start;
         const endsInGap = log.mayHaveGaps && (target.recordsEnd ?? offset) < offset;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start, endsInGap);
+        const dirtyFrom = endsInGap ? Math.min(log.logStartOffset, offset) : undefined;
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start, dirtyFrom);
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         try {
           await cut();

@@ -210,7 +210,7 @@ describe('LogManager', () => {
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID, '2'), batch(['a']));
     await logs.close();
     await (await open({ topicName: () => undefined })).close();
-    const elsewhere = await open({ topicName: () => 'orders', assignedDirectory: () => 'absent' });
+    const elsewhere = await open({ topicName: () => 'orders', assignedDirectory: () => '1' });
     expect(elsewhere.get(ORDERS)).toBeUndefined();
     await elsewhere.close();
     const again = await open({ topicName: () => 'orders', assignedDirectory: () => '2' });

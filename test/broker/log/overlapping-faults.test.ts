@@ -9,7 +9,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 import { WriteBatch } from '../../../src/common/platform/files/write-batch.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, DIRECTORY, drain, NOW, produced, values, valuesIn } from './fixture.ts';
+import { append, batch, DIRECTORY, drain, NOW, produced, TOPIC_ID, values, valuesIn } from './fixture.ts';
 import { commit, DURABLE, open, SIZE, start, TP } from './restarts.ts';
 
 const SMALL = { segmentBytes: SIZE * 2 };
@@ -279,6 +279,17 @@ describe('deleted records', () => {
     expect([recovered.logStartOffset, recovered.localStartOffset, recovered.damagedFrom]).toEqual([2, 6, undefined]);
   });
 
+  it('keep their leader epoch while their segment exists', async () => {
+    const { fs, crash } = newDisk();
+    const { log } = await start(fs);
+    await log.appendAsFollower(at(0, 3));
+    log.updateHighWatermark(1);
+    log.incrementLogStartOffset(1);
+    await log.saveManifest();
+    await crash('kill');
+    expect((await start(fs)).log.latestEpoch()).toBe(3);
+  });
+
   it('pass no stale leader epoch on to new ones', async () => {
     const { fs, crash } = newDisk();
     const first = await start(fs, { retentionBytes: 0 });
@@ -306,19 +317,39 @@ it('the batch that replaces a lost segment has the leader epoch that recovery fi
   expect([log.damagedFrom, log.epochForOffset(1), hole!.partitionLeaderEpoch]).toEqual([2, 2, 2]);
 });
 
-it('a log that was set aside is restored, unless the directory that is now assigned has lost its own', async () => {
-  const disks = { dirs: ['/data', '/other'], directoryIds: new Map(['/data', '/other'].map((path) => [path, path])) };
-  for (const hasLost of [false, true]) {
-    const { fs } = newDisk();
-    const first = await start(fs, {}, disks);
-    await commit(first.log, ['v0']);
-    await first.logs.close();
-    const inventory = await fs.readFile('/data/.samsa-logs');
-    await (await open(fs, {}, { ...disks, topicName: () => undefined })).close();
-    if (hasLost) await fs.writeFile('/other/.samsa-logs', inventory);
-    const log = (await open(fs, {}, { ...disks, topicName: () => TP.topic, assignedDirectory: () => '/other' })).get(
-      TP,
-    );
-    expect(log && (await valuesIn(log))).toEqual(hasLost ? undefined : ['v0']);
-  }
+it('a log that was set aside does not return with the start offset of another topic', async () => {
+  const { fs } = newDisk();
+  const otherId = 'AFPpPkkETgKu4FkSwtEJAA';
+  const knowing = (topicId: string) => ({
+    directoryIds: new Map([['/data', 'disk']]),
+    assignedDirectory: () => 'disk',
+    topicName: (id: string) => (id === topicId ? TP.topic : undefined),
+  });
+  const first = await start(fs);
+  await commit(first.log, values('v', 3));
+  await first.logs.close();
+  const logs = await open(fs, {}, knowing(otherId));
+  const other = await logs.getOrCreate(TP, otherId);
+  await commit(other, values('w', 9));
+  other.incrementLogStartOffset(5);
+  await logs.close();
+  expect(await valuesIn((await start(fs, {}, knowing(TOPIC_ID))).log)).toEqual(values('v', 3));
+});
+
+it('a move that has no space to save what its damaged source lacks does not prevent startup', async () => {
+  const { fs, shorten } = newDisk();
+  const future = `/other/orders-0.${'a'.repeat(32)}-future`;
+  const logsWith = async (dir: string, offsets: number[]): Promise<void> => {
+    const { logs, log } = await start(fs, COMPACT, { dirs: [dir] });
+    for (const offset of offsets) await log.appendAsFollower(at(offset, 0));
+    await logs.close();
+  };
+  await logsWith('/other', [0, 1, 2, 3]);
+  await fs.rename('/other/orders-0', future);
+  await logsWith('/data', [0, 1, 2, 4, 5, 6]);
+  await shorten(FIRST_SEGMENT, SIZE + 9);
+  fs.inject({ operation: 'write', path: /^\/other.*\.lost/, code: 'ENOSPC' });
+  const { logs, log } = await start(fs, COMPACT, { dirs: ['/data', '/other'] });
+  expect([log.damagedFrom, logs.futures.get(TP)]).toEqual([1, undefined]);
+  expect(await fs.readFile(`${future}/00000000000000000000.log`)).toEqual(Buffer.concat([at(0, 0), at(1, 0)]));
 });

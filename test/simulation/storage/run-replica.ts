@@ -222,7 +222,7 @@ class Replica extends World {
     this.#mayFault = mayFault;
   }
 
-  /** Only a single copy with an intact topic ID can be restored after it was set aside. */
+  /** Only a single copy with an intact topic ID, in the assigned directory, can be restored after it was set aside. */
   get #mayBeSetAside(): boolean {
     const { startup } = this.#machine.disk;
     const paths = LOG_DIRS.flatMap((logDir) => startup.list(logDir).map(({ name }) => `${logDir}/${name}`));
@@ -232,7 +232,8 @@ class Replica extends World {
     );
     // Another copy cannot stand in for a current log whose topic ID has changed.
     const current = `${this.#assigned}/replica-0`;
-    return copies.length === 1 && (copies[0] === current || !paths.includes(current));
+    const isElsewhere = this.#assigned !== undefined && copies[0]?.startsWith(`${this.#assigned}/`) !== true;
+    return copies.length === 1 && !isElsewhere && (copies[0] === current || !paths.includes(current));
   }
 
   /** @param knownId the topic ID in the metadata */

@@ -13,6 +13,7 @@ import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
+import { DiskFullError } from './disk-space.ts';
 import { futureDirectoryName, MAX_NAME } from './file-names.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -171,7 +172,16 @@ export class FutureLogs {
       // The future log may have the only copy of records that the current log has lost to disk damage.
       const isLoss = current.log.damagedFrom !== undefined;
       const discard = isLoss ? { reason: 'the log that it copies is damaged', isLoss } : undefined;
-      await held.log.truncateTo(mayLackTombstones || mayDiverge ? 0 : end, discard);
+      try {
+        await held.log.truncateTo(mayLackTombstones || mayDiverge ? 0 : end, discard);
+      } catch (err) {
+        if (!(err instanceof DiskFullError)) throw err;
+        this.#held.delete(name);
+        home.logCount--;
+        await held.log.abandon();
+        logger.warn({ err, directory }, 'cannot resume a move between log directories; free disk space and restart');
+        return;
+      }
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
     }
   }

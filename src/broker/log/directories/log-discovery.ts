@@ -163,7 +163,6 @@ export class LogDiscovery {
   /**
    * Restores a stray log if the metadata now assigns it to this directory. This happens if an earlier startup set it
    * aside based on stale metadata. A copy in another directory does not prevent that, because it may be an old one.
-   * It is also restored instead of creating an empty log in another directory, since the assignment may be outdated.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
@@ -171,10 +170,11 @@ export class LogDiscovery {
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
     const log = partitionName(topicPartition);
     const path = pathOf(topicPartition, home);
-    const assigned = assignedDirectory?.(topicId, topicPartition);
-    const isAssigned = assigned !== undefined && (assigned === home.id || this.#neverHad(assigned, log, topicId));
+    const isAssigned = home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id;
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
+      // The checkpoints may describe a later topic with the same name, whose start offset would delete these records.
+      await home.forget([topicPartition]);
       await fs.rename(directory, path);
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');
@@ -184,16 +184,6 @@ export class LogDiscovery {
     logger.warn(
       { directory },
       'a log was set aside and is not used; see "Logs set aside" in docs/troubleshooting.md before you delete it',
-    );
-  }
-
-  /** Whether the partition has no log, and the given log directory is online and shows no trace of one. */
-  #neverHad(directoryId: string, name: string, topicId: string): boolean {
-    const { directories, logs, unreadable } = this.#options;
-    const home = directories.all.find(({ id }) => id === directoryId);
-    if (home === undefined || home.isOffline || logs.has(name) || unreadable.has(name)) return false;
-    return (
-      !home.inventory.has(name, topicId) && !home.futures.some((each) => partitionName(each.topicPartition) === name)
     );
   }
 

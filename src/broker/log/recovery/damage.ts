@@ -243,13 +243,11 @@ export function emptyBatch({ offset, nextOffset, leaderEpoch }: Omit<DamagedPart
  * Raises the leader epoch of a segment that only covers a hole to `leaderEpoch`, that of the preceding batch. Such a
  * segment is created before recovery has found the epochs that the checkpoint lacks.
  */
-export async function raiseHoleEpoch(segment: Segment, leaderEpoch: number): Promise<void> {
-  if (segment.sizeInBytes !== BATCH_HEADER_BYTES) return;
+export async function raiseEpoch(segment: Segment, leaderEpoch: number): Promise<void> {
   const bytes = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(bytes, 0);
   const batch = new BatchView(bytes);
-  if (frameFault(bytes, 0) !== undefined || !batch.isValid() || batch.count !== 0 || batch.producerId >= 0) return;
-  if (batch.partitionLeaderEpoch >= leaderEpoch) return;
+  if (frameFault(bytes, 0) !== undefined || !batch.isValid() || batch.partitionLeaderEpoch >= leaderEpoch) return;
   batch.setPartitionLeaderEpoch(leaderEpoch);
   await segment.write([bytes], 0);
 }
