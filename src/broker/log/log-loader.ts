@@ -144,6 +144,7 @@ class LogLoader {
     }
     const logStartOffset = this.#logStartOffset;
     const epochsVersion = this.#epochs.version;
+    const lastEpochStart = this.#epochs.latest?.startOffset ?? -1;
     let logEndOffset: number;
     if (this.#segments.size === 0) {
       // A tiered log continues after its remote records.
@@ -177,7 +178,7 @@ class LogLoader {
       }
     }
     if (!isNew) await this.#checkEnd(logEndOffset);
-    await this.#truncateEpochs(logEndOffset);
+    await this.#truncateEpochs(logEndOffset, lastEpochStart);
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
@@ -489,12 +490,13 @@ class LogLoader {
   /**
    * Removes the leader epochs that have no records. If one starts above the log end offset, the checkpoint file is
    * rewritten immediately. Otherwise, after more appends and another crash, it would hide the new records' epochs.
+   * @param lastEpochStart the start offset of the last epoch in that file, which recovery may already have removed
    */
-  async #truncateEpochs(logEndOffset: number): Promise<void> {
+  async #truncateEpochs(logEndOffset: number, lastEpochStart: number): Promise<void> {
     const { fs, directory } = this.#storage;
-    const isAhead = (this.#epochs.latest?.startOffset ?? 0) > logEndOffset;
     this.#epochs.truncateFromEnd(logEndOffset);
-    if (isAhead) await fs.replaceFile(`${directory}/${LEADER_EPOCH_CHECKPOINT}`, formatEpochs(this.#epochs.entries));
+    if (lastEpochStart > logEndOffset)
+      await fs.replaceFile(`${directory}/${LEADER_EPOCH_CHECKPOINT}`, formatEpochs(this.#epochs.entries));
   }
 
   /** Whether every non-empty segment has its index files. A missing index means that the log was not closed cleanly. */

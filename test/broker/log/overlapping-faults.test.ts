@@ -290,6 +290,20 @@ describe('deleted records', () => {
     expect((await start(fs)).log.latestEpoch()).toBe(3);
   });
 
+  it('leave no later leader epoch in the checkpoint when recovery resets the log', async () => {
+    const { fs, crash, shorten } = newDisk();
+    const first = await start(fs);
+    await first.log.appendAsFollower(Buffer.concat([at(0, 0), at(1, 1), at(2, 3)]));
+    first.log.updateHighWatermark(1);
+    first.log.incrementLogStartOffset(1);
+    await first.log.flush();
+    await crash();
+    await shorten(FIRST_SEGMENT, 0);
+    await (await start(fs)).log.appendAsFollower(Buffer.concat([at(1, 2), at(2, 2)]));
+    await crash('kill');
+    expect((await start(fs)).log.epochForOffset(1)).toBe(2);
+  });
+
   it('pass no stale leader epoch on to new ones', async () => {
     const { fs, crash } = newDisk();
     const first = await start(fs, { retentionBytes: 0 });

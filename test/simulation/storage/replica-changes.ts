@@ -115,6 +115,13 @@ async function flipRedundant({ world, disk, directory, model }: StoppedReplica):
 async function loseManifest(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory, model } = replica;
   model.leastStart = Math.min(model.leastStart, model.exportedStart);
+  // Just after a change to compaction, nothing else tells a lost write from a gap (docs/guarantees.md).
+  if (model.isCompacted && manifestOf(replica).includes('"mayHaveGaps":false')) {
+    for (const path of segmentPaths(disk, directory).slice(0, -1)) {
+      const file = await disk.open(path);
+      await file.sync().finally(() => file.close());
+    }
+  }
   for (const name of namesIn(replica, /^\.samsa-manifest/)) {
     world.tell(`lose ${directory}/${name}`);
     const path = `${directory}/${name}`;
