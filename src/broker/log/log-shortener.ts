@@ -108,7 +108,8 @@ export class LogShortener {
     const start = Math.min(logStartOffset, offset);
     this.#logRestart(offset);
     await this.#truncate({ offset, start }, async () => {
-      await fs.writeFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot, { sync: true });
+      // The old segments may start at the same offset, and depend on the snapshot that this replaces.
+      await fs.replaceFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot);
       log.snapshots.add(offset);
       const removed = log.removeAllRecords(offset);
       log.moveStartTo(start);
@@ -151,9 +152,7 @@ export class LogShortener {
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
         log.endsInGap(target.recordsEnd ?? offset, offset);
         this.#nextStart = start;
-        const endsInGap = log.mayHaveGaps && (target.recordsEnd ?? offset) < offset;
-        const dirtyFrom = endsInGap ? Math.min(log.logStartOffset, offset) : undefined;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start, dirtyFrom);
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         try {
           await cut();

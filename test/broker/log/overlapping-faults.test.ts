@@ -1,6 +1,8 @@
 /** Faults that need two things at once: a race between two operations, or a crash and a damaged file. */
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
+import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
@@ -366,4 +368,43 @@ it('a move that has no space to save what its damaged source lacks does not prev
   const { logs, log } = await start(fs, COMPACT, { dirs: ['/data', '/other'] });
   expect([log.damagedFrom, logs.futures.get(TP)]).toEqual([1, undefined]);
   expect(await fs.readFile(`${future}/00000000000000000000.log`)).toEqual(Buffer.concat([at(0, 0), at(1, 0)]));
+});
+
+it('a corrupt offset is still found after a crash has interrupted the truncation before it', async () => {
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const { fs, hold, crash } = newDisk();
+    hold(INDEX_WRITE);
+    await commit((await start(fs, SMALL)).log, values('v', 5));
+    await crash('kill');
+    fs.remount();
+    const bytes = await fs.readFile(FIRST_SEGMENT);
+    bytes.writeBigInt64BE(1000n, SIZE);
+    await fs.writeFile(FIRST_SEGMENT, bytes);
+    fs.powerOffAfter(step);
+    await Promise.allSettled([start(fs, SMALL)]);
+    isDone = !fs.isPoweredOff;
+    await crash('kill');
+    fs.powerOffAfter(Number.MAX_SAFE_INTEGER);
+    expect((await start(fs, SMALL)).log.logEndOffset, `step ${step}`).toBe(1);
+  }
+});
+
+it('a crash while a tiered log restarts at its own first segment keeps the open transactions', async () => {
+  const producers = new ProducerState(TP);
+  for (const each of batches(produced(8, 0, ['remote'], { isTransactional: true }))) producers.apply(each);
+  const producerSnapshot = encodeProducerSnapshot(producers.entries());
+  const localStart = { offset: 1, logStartOffset: 0, epochs: [], producerSnapshot };
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const { fs, crash } = newDisk();
+    const { log } = await start(fs, TIERED);
+    await log.tiered.startAt(localStart);
+    await commit(log, ['local']);
+    fs.powerOffAfter(step);
+    await Promise.allSettled([log.tiered.startAt(localStart)]);
+    isDone = !fs.isPoweredOff;
+    await crash('kill');
+    fs.powerOffAfter(Number.MAX_SAFE_INTEGER);
+    const { log: recovered } = await start(fs, TIERED);
+    if (recovered.logEndOffset > 0) expect(recovered.producers.transactionFirstOffset(8), `step ${step}`).toBe(0);
+  }
 });

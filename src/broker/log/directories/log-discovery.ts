@@ -174,7 +174,7 @@ export class LogDiscovery {
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
       // The checkpoints may describe a later topic with the same name, whose start offset would delete these records.
-      await home.forget([topicPartition]);
+      await home.resetOffsets(topicPartition);
       await fs.rename(directory, path);
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');

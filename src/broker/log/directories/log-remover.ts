@@ -64,7 +64,7 @@ export class LogRemover {
   async setAside({ log, home }: HeldLog): Promise<string> {
     const directory = this.#nameFor(log.topicPartition, home, '-stray');
     // If the log is restored later, a clean shutdown in between must also hold for it.
-    if (!log.isClosed && log.recoveryPoint < log.logEndOffset) await log.flush();
+    if (!log.isClosed) await log.flush();
     await log.moveAway(directory);
     await log.abandon();
     return directory;

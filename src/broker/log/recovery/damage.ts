@@ -252,6 +252,17 @@ export async function raiseEpoch(segment: Segment, leaderEpoch: number): Promise
   await segment.write([bytes], 0);
 }
 
+/**
+ * Overwrites the base offset of a batch that has no other fault, so that it stays invalid once the segments that
+ * contradict its offset are gone.
+ */
+export async function invalidateOffset(segment: Segment, position: number): Promise<void> {
+  const { position: end } = await walkValid(segment, { position, offset: segment.baseOffset, leaderEpoch: -1 });
+  if (end === position) return;
+  await segment.write([Buffer.alloc(LENGTH, 0xff)], position);
+  await segment.sync();
+}
+
 async function writing<T>(fs: FileSystem, path: string, write: (file: File) => Promise<T>): Promise<T> {
   const file = await fs.open(path, { create: true });
   try {
