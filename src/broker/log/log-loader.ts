@@ -180,13 +180,13 @@ class LogLoader {
     }
     if (!isNew) await this.#checkEnd(logEndOffset);
     await this.#truncateEpochs(logEndOffset, lastEpochStart);
+    const start = this.#start;
+    // The last epoch of the deleted records may be stale if no batch is left to correct it.
+    if (start === logEndOffset && start === this.#segments.first()![0]) this.#epochs.truncateFromEnd(0);
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
-    const start = this.#start;
-    // The last epoch of the deleted records may be stale if no batch is left to correct it.
-    if (start === logEndOffset && start === this.#segments.first()![0]) this.#epochs.clear();
-    else this.#epochs.truncateFromStart(start);
+    this.#epochs.truncateFromStart(start);
     const names = this.#hasLostRecords ? this.#listNames() : this.#names;
     const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
     return {
@@ -661,8 +661,8 @@ class LogLoader {
       nextOffset = recovered.nextOffset;
       if (recovered.isCut) break;
     }
-    // The broker may have been killed before it had flushed the truncation for which it saved these records.
-    if (this.#names.some(isDiscarded)) {
+    // The broker may have been killed before it had flushed the truncation for which it saved these bytes.
+    if (this.#names.some((name) => isDiscarded(name) || offsetOfKept(name, '.damaged') !== undefined)) {
       // `Segment.sync` would skip an empty segment, but the truncation may be what emptied it.
       await this.#segments.last()![1].use((file) => file.sync());
       await this.#storage.fs.syncDirectory(this.#storage.directory);

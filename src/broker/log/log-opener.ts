@@ -150,9 +150,11 @@ export class LogOpener {
       keptWrites: home.keptWrites,
       manifest: home.wasUsedByOther ? 'outdated' : 'current',
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
-        if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
-          await home.setCleanerOffset(topicPartition, lastSegmentOffset);
+      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset, dirtyFrom) => {
+        const stored = home.cleanerOffset(topicPartition);
+        const cleanerOffset = stored === undefined ? dirtyFrom : Math.min(stored, lastSegmentOffset);
+        if (cleanerOffset !== undefined && cleanerOffset !== stored) {
+          await home.setCleanerOffset(topicPartition, cleanerOffset);
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
         await home.lowerLogStart(topicPartition, logStartOffset);

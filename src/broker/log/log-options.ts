@@ -62,8 +62,14 @@ export interface LogOptions {
   /**
    * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
    * offset have each been lowered to at most the corresponding argument.
+   * @param dirtyFrom set if the log will end in a gap. The cleaner checkpoint must then list it (see `wasCompacted`).
    */
-  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
+  readonly onTruncation?: (
+    lastSegmentOffset: number,
+    recoveryPoint: number,
+    logStartOffset: number,
+    dirtyFrom?: number,
+  ) => Promise<void>;
   /** True if the log's directory has just been created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

@@ -23,6 +23,8 @@ interface Truncation {
   readonly lastSegmentOffset?: number;
   /** The offset after the last batch that is kept, which a gap may put below `offset`. Default: 0, for none. */
   readonly recordsEnd?: number;
+  /** Whether the log is sure to skip the offsets from `recordsEnd` to `offset`. A roll then leaves a gap between segments. */
+  readonly isInGap?: boolean;
   /** The upper bound for the log start offset after the truncation. Default: `offset`. */
   readonly start?: number;
 }
@@ -75,7 +77,8 @@ export class LogShortener {
     }
     const [lastSegmentOffset, last] = log.segments.floor(offset)!;
     const recordsEnd = await last.endBefore(offset);
-    await this.#truncate({ offset, lastSegmentOffset, recordsEnd }, async () => {
+    const isInGap = recordsEnd < offset && (await hasGapBefore(last, offset));
+    await this.#truncate({ offset, lastSegmentOffset, recordsEnd, isInGap }, async () => {
       await log.removeSegmentsAbove(offset);
       await log.active.truncateTo(offset);
       log.tail.clear();
@@ -152,7 +155,9 @@ export class LogShortener {
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
         log.endsInGap(target.recordsEnd ?? offset, offset);
         this.#nextStart = start;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
+        if (target.isInGap) log.allowGaps();
+        const dirtyFrom = target.isInGap ? Math.min(log.logStartOffset, offset) : undefined;
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start, dirtyFrom);
         await log.beforeTruncation(target.lastSegmentOffset ?? 0, start);
         try {
           await cut();
@@ -289,6 +294,17 @@ export class LogShortener {
     );
     return deletable.length;
   }
+}
+
+/** Whether no batch contains both `offset` and the one before it, and no corrupt batch explains where the others end. */
+async function hasGapBefore(segment: Segment, offset: number): Promise<boolean> {
+  for await (const located of segment.scan(await segment.startFor(offset - 1))) {
+    for (const { batch } of located) {
+      if (batch.lastOffset >= offset) return batch.baseOffset >= offset;
+      if (!batch.isValid()) return false;
+    }
+  }
+  return true;
 }
 
 function needsRecovery(cause: KafkaError): Error {

@@ -65,7 +65,7 @@ export class LogState {
   #lastFlushMs: number;
   #mayHaveGaps: boolean;
   /**
-   * The end of the last segment that was sealed without a flush, until that offset is flushed. The manifest must not
+   * The log end offset at the last roll that did not flush first, until that offset is flushed. The manifest must not
    * allow gaps before then, or recovery would take the lost end of a segment for one.
    */
   #unflushedRollAt: number | undefined;
@@ -390,11 +390,6 @@ export class LogState {
     this.#gapAtEnd = from < to ? { from, to } : undefined;
   }
 
-  /** The offset after the last batch. It is below `nextOffset` if a truncation has left a gap at the end of the log. */
-  get recordsEnd(): number {
-    return this.#gapAtEnd?.to === this.#nextOffset ? this.#gapAtEnd.from : this.#nextOffset;
-  }
-
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
     const removed = [...this.#segments.values(offset + 1)].reverse();
@@ -469,9 +464,8 @@ export class LogState {
     await old.beforeRoll();
     // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
     // could not be distinguished from a gap left by compaction.
-    const end = Math.min(baseOffset, this.#logEndOffset);
-    if (this.#mayHaveGaps) await this.flushTo(end);
-    else this.#unflushedRollAt = end;
+    if (this.#mayHaveGaps) await this.flushTo(baseOffset);
+    else this.#unflushedRollAt = this.#logEndOffset;
     // List the segment before it has a successor, if losing it would otherwise look like retention or compaction.
     if (this.#segments.size === 1 || this.#mayHaveGaps) {
       const sealedAt = this.#mayHaveGaps ? baseOffset : undefined;
@@ -482,7 +476,7 @@ export class LogState {
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
     // too, because no later flush would do so. That includes records whose flush is still in progress.
     if (old.isPreallocated) {
-      await this.withFlushLock('roll', () => old.trim(this.#recoveryPoint >= end));
+      await this.withFlushLock('roll', () => old.trim(this.#recoveryPoint >= this.#logEndOffset));
     }
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {

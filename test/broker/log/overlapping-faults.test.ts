@@ -183,7 +183,7 @@ it('a producer snapshot from beyond the last batch does not hide later batches',
 
 it('a gap that a truncation has left is not taken for damage when the manifest is lost', async () => {
   const { fs } = newDisk();
-  const { logs, log } = await start(fs, COMPACT);
+  const { logs, log } = await start(fs, SMALL);
   await log.appendAsFollower(Buffer.concat([at(0, 0), at(3, 0)]));
   await log.truncateTo(3);
   await log.appendAsFollower(Buffer.concat([at(3, 1), at(4, 1)]));
@@ -406,5 +406,25 @@ it('a crash while a tiered log restarts at its own first segment keeps the open 
     fs.powerOffAfter(Number.MAX_SAFE_INTEGER);
     const { log: recovered } = await start(fs, TIERED);
     if (recovered.logEndOffset > 0) expect(recovered.producers.transactionFirstOffset(8), `step ${step}`).toBe(0);
+  }
+});
+
+it('a damaged end that was refetched does not return after a crash in its recovery', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { fs, hold, crash } = newDisk(seed);
+    const first = await start(fs);
+    await commit(first.log, ['v0', 'v1']);
+    await first.logs.close();
+    await fs.writeFile(FIRST_SEGMENT, (await fs.readFile(FIRST_SEGMENT)).fill(0x55, 2 * SIZE - 2), { sync: true });
+    await fs.remove(FIRST_SEGMENT.replace('.log', '.index'));
+    hold(/^sync .*0\.log$/);
+    void start(fs);
+    await crash('kill');
+    const { logs, log } = await start(fs);
+    expect(log.damagedFrom).toBe(1);
+    await log.truncateTo(1);
+    await logs.checkpointOffsets();
+    await crash();
+    expect((await fs.readFile(FIRST_SEGMENT)).length, `seed ${seed}`).toBe(SIZE);
   }
 });

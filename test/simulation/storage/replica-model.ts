@@ -166,7 +166,8 @@ export class ReplicaModel {
         const isSilent = (log.damagedFrom ?? nextOffset) >= nextOffset && !this.#mayBeCompacted(batch);
         if (damaged.isReported && isSilent) fail(`silent loss: ${baseOffset} to ${nextOffset - 1}`);
         firstLost = Math.min(firstLost ?? baseOffset, baseOffset);
-      } else if (this.#mayBeCompacted(batch)) this.compactedAway.add(batch);
+      } else if (damaged !== undefined && this.#isInOldHole(batch, log)) continue;
+      else if (this.#mayBeCompacted(batch)) this.compactedAway.add(batch);
       else fail(`lost batch: ${baseOffset} to ${nextOffset - 1}`);
     }
     if (damaged?.isReported === true) await this.#checkCommitted(log, fail);
@@ -250,6 +251,12 @@ export class ReplicaModel {
       if (outcome !== expected) fail(`wrong transaction: offset ${baseOffset} has ${outcome} instead of ${expected}`);
     }
     if (openFrom >= 0 && !this.#hasOpenTransaction) fail(`hanging transaction at offset ${openFrom}`);
+  }
+
+  /** Whether a deleted batch has returned with the start offset, behind a hole that reports its earlier damage. */
+  #isInOldHole({ baseOffset, nextOffset }: ModelBatch, { damagedFrom = nextOffset }: Log): boolean {
+    const wasDamaged = this.earlierDamage.some(({ from, to }) => nextOffset > from && baseOffset < to);
+    return wasDamaged && damagedFrom < nextOffset && baseOffset < this.mostStart;
   }
 
   #mayBeCompacted({ hasSharedKey, kind }: ModelBatch): boolean {

@@ -442,9 +442,9 @@ export class Appender {
     // If compaction has left a gap in the offsets, a follower places the gap at the start of the new segment. If the
     // gap were at the end of the old segment, recovery and the background integrity check would mistake it for lost
     // data, because this replica may never have run compaction itself (ADR 0087).
-    const { nextOffset, recordsEnd } = this.#log;
-    const isTooFar = lastOffset - recordsEnd > MAX_RELATIVE_OFFSET;
-    this.#rollOffset = isTooFar ? (assignedBase ?? Math.max(found[0]!.baseOffset, nextOffset)) : recordsEnd;
+    const { nextOffset } = this.#log;
+    const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
+    this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
     return isNeeded && this.#rollOffset > active.baseOffset;
   }
 

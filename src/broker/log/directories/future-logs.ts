@@ -261,8 +261,12 @@ export class FutureLogs {
     home.logCount--;
     await remover.remove(held);
     // Checkpoint entries are keyed by partition, so they may belong to the current log.
-    if (this.#options.current(log.topicPartition)?.home === home) return;
-    await directories.orOffline(home, () => home.forget([log.topicPartition]));
+    if (home.isOffline || this.#options.current(log.topicPartition)?.home === home) return;
+    await directories.orOffline(home, async () => {
+      // If a power failure brought a replaced log back, it could undo a later truncation.
+      await this.#options.fs.syncDirectory(home.path);
+      await home.forget([log.topicPartition]);
+    });
   }
 }
 
