@@ -298,13 +298,18 @@ export class LogShortener {
 
 /** Whether no batch contains both `offset` and the one before it, and no corrupt batch explains where the others end. */
 async function hasGapBefore(segment: Segment, offset: number): Promise<boolean> {
-  for await (const located of segment.scan(await segment.startFor(offset - 1))) {
-    for (const { batch } of located) {
-      if (batch.lastOffset >= offset) return batch.baseOffset >= offset;
-      if (!batch.isValid()) return false;
+  try {
+    for await (const located of segment.scanToEnd(await segment.startFor(offset - 1))) {
+      for (const { batch } of located) {
+        if (!batch.isValid()) return false;
+        if (batch.lastOffset >= offset) return batch.baseOffset >= offset;
+      }
     }
+    return true;
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return false;
   }
-  return true;
 }
 
 function needsRecovery(cause: KafkaError): Error {
