@@ -605,6 +605,18 @@ export class Log {
     return this.#alone('record the holes of', () => this.#state.holes.inherit(log.#state.holes));
   }
 
+  /**
+   * Takes over the leader epochs of a log that this one has caught up with. Compaction may have removed all batches of
+   * an epoch, and a follower that still has them would then seem to diverge.
+   */
+  inheritEpochs(log: Log): void {
+    const { epochs, logStartOffset } = this.#state;
+    const inherited = log.leaderEpochs.filter(({ startOffset }) => startOffset < log.logEndOffset);
+    const later = epochs.entries.filter(({ startOffset }) => startOffset >= log.logEndOffset);
+    for (const { epoch, startOffset } of [...inherited, ...later]) epochs.assign(epoch, startOffset);
+    epochs.truncateFromStart(logStartOffset);
+  }
+
   /** Copies the `.truncated` files of a log that this one replaces. If that log is unreadable, this one stays online. */
   inheritDiscarded(log: Log): Promise<void> {
     return this.#queue.alone(async () => {

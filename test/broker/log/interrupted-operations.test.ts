@@ -456,3 +456,15 @@ it('a resumed move does not keep truncated records whose offsets are now a gap',
   fs.kill();
   expect(await valuesIn(await move(await open(fs, config, TWO_DISKS)))).toEqual(['kept', 'new']);
 });
+
+it('a moved log keeps a leader epoch whose batches compaction has removed', async () => {
+  const fs = new MemoryFileSystem();
+  const config = { segmentBytes: SIZE, cleanupPolicy: new Set(['compact'] as const) };
+  const { logs, log } = await start(fs, config, TWO_DISKS);
+  for (const [epoch, value] of ['v0', 'v1', 'v1', 'v2'].entries()) await append(log, batch([value]), 'client', epoch);
+  log.updateHighWatermark(4);
+  await logs.compact();
+  expect(await valuesIn(await move(logs))).toEqual(['v0', 'v1', 'v2']);
+  fs.kill();
+  expect((await start(fs, config, TWO_DISKS)).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
+});

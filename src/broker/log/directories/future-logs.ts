@@ -273,6 +273,7 @@ export class FutureLogs {
 /** Makes a copy that has all records durable, along with everything else that must survive its source. */
 async function complete(from: Log, to: Log): Promise<void> {
   copyState(from, to);
+  if (from.mayHaveGaps) to.inheritEpochs(from);
   await to.inheritHoles(from);
   await to.flush();
   await to.saveManifest();
