@@ -744,7 +744,7 @@ class LogLoader {
       const valid = { position: part.end, end: parts[index + 1]?.position ?? end, offset: part.nextOffset };
       await this.#keep(segment, valid);
     }
-    if (limit !== undefined) await invalidateOffset(segment, at.position);
+    if (limit !== undefined) await invalidateOffset(segment, this.#storage, at.position);
     // Remove the later segments first. After another crash, a compacted log would accept the gap before them.
     await this.#cutSegmentsFrom(segment.baseOffset + 1);
     return false;

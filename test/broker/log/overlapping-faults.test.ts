@@ -428,3 +428,18 @@ it('a damaged end that was refetched does not return after a crash in its recove
     expect((await fs.readFile(FIRST_SEGMENT)).length, `seed ${seed}`).toBe(SIZE);
   }
 });
+
+it('a log that was set aside returns with its flushed offset', async () => {
+  const { fs, crash } = newDisk();
+  const disks = { directoryIds: new Map([['/data', 'disk']]), assignedDirectory: () => 'disk' };
+  const { logs, log } = await start(fs);
+  await commit(log, values('v', 5));
+  await logs.close();
+  await open(fs, {}, { topicName: () => undefined });
+  await crash();
+  const stray = fs.startup.list('/data').find(({ name }) => name.endsWith('-stray'))!;
+  const path = FIRST_SEGMENT.replace(DIRECTORY, `/data/${stray.name}`);
+  await fs.writeFile(path, (await fs.readFile(path)).fill(0, SIZE, 2 * SIZE), { sync: true });
+  const { log: restored } = await start(fs, {}, { ...disks, topicName: () => TP.topic });
+  expect([restored.logEndOffset, restored.damagedFrom]).toEqual([5, 1]);
+});

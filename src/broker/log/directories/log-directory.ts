@@ -189,11 +189,6 @@ export class LogDirectory {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
 
-  /** Lowers the partition's checkpointed offsets to 0. Its entries stay, since the cleaner's is evidence of gaps. */
-  async resetOffsets(tp: TopicPartition): Promise<void> {
-    for (const checkpoint of CHECKPOINTS) if (this.#offset(checkpoint, tp)) await this.#setOffset(checkpoint, tp, 0);
-  }
-
   #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
     return this.#edit(checkpoint, [[partitionName({ topic, partition }), { topic, partition, offset }]]);
   }

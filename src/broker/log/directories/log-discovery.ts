@@ -173,8 +173,8 @@ export class LogDiscovery {
     const isAssigned = home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id;
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
-      // The checkpoints may describe a later topic with the same name, whose start offset would delete these records.
-      await home.resetOffsets(topicPartition);
+      // The start offset of a later topic with the same name would delete these records. The manifest has their own.
+      if ((home.logStart(topicPartition) ?? 0) > 0) await home.setLogStart(topicPartition, 0);
       await fs.rename(directory, path);
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');
