@@ -69,6 +69,8 @@ export class LogState {
    * allow gaps before then, or recovery would take the lost end of a segment for one.
    */
   #unflushedRollAt: number | undefined;
+  /** Whether a log with gaps is rolling, so that every manifest must have the size of the segment that it seals. */
+  #isRollingFlushed = false;
   #localStart: LocalStartFacts | undefined;
   #life: Life = 'open';
   #hasFailedAlone = false;
@@ -260,14 +262,14 @@ export class LogState {
     });
   }
 
-  /** @param sealedAt the offset at which the active segment is about to be sealed */
-  #facts(sealedAt = Number.POSITIVE_INFINITY): LogFacts {
+  #facts(): LogFacts {
     const all = [...this.#segments.values()];
+    const activeEnd = this.#isRollingFlushed ? this.#logEndOffset : Number.POSITIVE_INFINITY;
     const segments = all.flatMap((segment, at): LogFacts['segments'] => {
       if (segment.sizeInBytes === 0 || this.#unlisted.has(segment)) return [];
       const end = all[at + 1]?.baseOffset;
       // Recovery has flushed the segments that an earlier process sealed, although the recovery point may be lower.
-      const isFlushed = (end ?? sealedAt) <= this.#recoveryPoint || (end !== undefined && !this.#sealing.has(segment));
+      const isFlushed = (end ?? activeEnd) <= this.#recoveryPoint || (end !== undefined && !this.#sealing.has(segment));
       const listed = [segment.baseOffset, isFlushed ? segment.sizeInBytes : 0] as const;
       // Startup may trust the indexes of a flushed segment, so it needs the checksum even if they are not written yet.
       const checksum = segment.isActive && !isFlushed ? undefined : segment.transactionChecksum;
@@ -468,8 +470,8 @@ export class LogState {
     else this.#unflushedRollAt = this.#logEndOffset;
     // List the segment before it has a successor, if losing it would otherwise look like retention or compaction.
     if (this.#segments.size === 1 || this.#mayHaveGaps) {
-      const sealedAt = this.#mayHaveGaps ? baseOffset : undefined;
-      await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts(sealedAt)));
+      this.#isRollingFlushed = this.#mayHaveGaps;
+      await this.#manifestWrites.run(async () => this.#manifest?.writeOrWithdraw(this.#facts()));
     }
     if (!old.isActive) await old.activate();
     // Trim the old segment's preallocated space before the next segment exists, because recovery treats
@@ -487,6 +489,7 @@ export class LogState {
     this.#sealing.add(old);
     this.#segments.set(baseOffset, created);
     this.#active = created;
+    this.#isRollingFlushed = false;
     this.#isDirectoryDirty = true;
     this.producers.advanceTo(baseOffset);
     const writing = this.#writeIndexesAndSnapshot(old);

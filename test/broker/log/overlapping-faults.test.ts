@@ -443,3 +443,23 @@ it('a log that was set aside returns with its flushed offset', async () => {
   const { log: restored } = await start(fs, {}, { ...disks, topicName: () => TP.topic });
   expect([restored.logEndOffset, restored.damagedFrom]).toEqual([5, 1]);
 });
+
+it('the manifest keeps the size of a compacted segment while its successor is created', async () => {
+  const { fs, hold, crash, shorten } = newDisk();
+  const { log } = await start(fs, COMPACT);
+  const finishFirstRoll = hold(INDEX_WRITE);
+  await commit(log, values('v', 4));
+  let finishCreation = (): void => {};
+  const mayCreate = new Promise<void>((resolve) => (finishCreation = resolve));
+  const openFile = fs.open.bind(fs);
+  fs.open = (path, ...rest) => (path.endsWith('4.log') ? mayCreate : drain(0)).then(() => openFile(path, ...rest));
+  const appending = commit(log, ['v4']);
+  await drain().then(finishFirstRoll);
+  await drain();
+  hold(INDEX_WRITE);
+  finishCreation();
+  await appending;
+  await crash('kill');
+  await shorten(SECOND_SEGMENT, SIZE);
+  expect((await start(fs, COMPACT)).log.damagedFrom).toBe(3);
+});
