@@ -2,6 +2,7 @@
  * Opens a broker's logs with their shared resources: memory, open files, the index cache, and per-disk write
  * scheduling.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { TurnBudget } from '../../common/async/scheduler.ts';
@@ -13,6 +14,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
 import { MirrorLimits } from './appends/mirror-limits.ts';
 import type { OffsetEntry } from './directories/checkpoint-file.ts';
+import { isOutOfSpace } from './directories/disk-space.ts';
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import { topicIdIn } from './directories/found-logs.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
@@ -159,6 +161,10 @@ export class LogOpener {
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
         await home.lowerLogStart(topicPartition, logStartOffset);
       },
+      checkpointStart: (logStartOffset) =>
+        home.setLogStart(topicPartition, logStartOffset).catch((error: unknown) => {
+          if (!isOutOfSpace(error)) throw error;
+        }),
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,

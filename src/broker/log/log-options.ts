@@ -70,6 +70,8 @@ export interface LogOptions {
     logStartOffset: number,
     dirtyFrom?: number,
   ) => Promise<void>;
+  /** Stores the log start offset in the log directory's checkpoint, unless the disk is full. */
+  readonly checkpointStart?: (logStartOffset: number) => Promise<void>;
   /** True if the log's directory has just been created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

@@ -278,9 +278,12 @@ export class LogShortener {
     await this.noteLocalStart(keptOffset);
     await log.saveManifest(deletable);
     // A hole must last as long as its segment, in case the start offset is lost. In a tiered log, however, a hole
-    // without a segment stands for all offsets up to the first local one.
+    // without a segment stands for all offsets up to the first local one, so the start offset gets a second copy instead.
     const holesStart = Math.min(log.logStartOffset, keptOffset);
-    if (log.config.tiering !== null) await log.holes.startAt(holesStart);
+    if (log.config.tiering !== null && !log.holes.isEmpty) {
+      await this.#options.checkpointStart?.(log.logStartOffset);
+      await log.holes.startAt(holesStart);
+    }
     await log.removeSegments(deletable);
     await log.holes.startAt(holesStart);
     await log.removeSnapshots((at) => at < keptOffset);

@@ -270,6 +270,17 @@ describe('deleted records', () => {
     expect([recovered.logStartOffset, recovered.damagedFrom]).toEqual([0, 1]);
   });
 
+  it('of a tiered log do not return without their hole if the manifest is lost', async () => {
+    const disk = newDisk();
+    const log = await withDeletedHole(disk, TIERED, 2);
+    log.tiered.remote = REMOTE as RemotePart;
+    disk.hold(/^rename .*0\.(log|index)(\.deleted)?$/);
+    void log.deleteOldSegments();
+    await disk.crash('kill');
+    await disk.fs.remove(MANIFEST);
+    expect((await start(disk.fs, TIERED)).log.logStartOffset).toBe(2);
+  });
+
   it('leave no hole in a tiered log if local retention is interrupted', async () => {
     const disk = newDisk();
     const log = await withDeletedHole(disk, TIERED, 2);
