@@ -64,16 +64,26 @@ export async function runMirror(seed: number): Promise<void> {
   await finish(startMirror(destination, 'old', definition, { source }));
   let isRunning = true;
   const load = Promise.all(['a', 'b'].map((id) => transact(world, source, id, () => isRunning)));
+  let deletion: Promise<number | undefined> | undefined;
   for (let round = 0; round < 12; round++) {
     await world.run(world.between([200, 2000]));
     world.trouble();
     const offset = Math.floor((world.logs('source', partitions[1]!)[0]?.highWatermark ?? 0) / 2);
-    if (round === 6) deleteRecords(source, [partitions[1]!], offset).catch(() => {});
+    if (round === 6)
+      deletion = deleteRecords(source, [partitions[1]!], offset).then(
+        () => undefined,
+        () => offset,
+      );
   }
   isRunning = false;
   world.calm();
   await finish(load);
-  await finish(source.retrying(() => deleteRecords(source, [partitions[0]!], 2).catch(retriable(source))));
+  const deleteUpTo = (partition: TopicPartition, offset: number) =>
+    finish(source.retrying(() => deleteRecords(source, [partition], offset).catch(retriable(source, partition))));
+  // A request that failed may have reached only a former leader, and the mirror. Repeat it, so that all replicas agree.
+  const unconfirmed = await finish(deletion!);
+  if (unconfirmed !== undefined) await deleteUpTo(partitions[1]!, unconfirmed);
+  await deleteUpTo(partitions[0]!, 2);
   await finish(commitOffsets(source, 'readers', [{ ...partitions[0]!, offset: 3 }]));
   const promotion = promoteMirror(destination, 'old');
   promotion.catch(() => {});
@@ -102,9 +112,9 @@ export async function runMirror(seed: number): Promise<void> {
   if (offset !== 3) throw new Violation(`the group has offset ${offset} instead of 3`);
 }
 
-function retriable(cluster: Cluster) {
+function retriable(cluster: Cluster, { topic, partition }: TopicPartition) {
   return (failure: unknown): never => {
-    cluster.forgetLeader('orders', 0);
+    cluster.forgetLeader(topic, partition);
     throw failure;
   };
 }
