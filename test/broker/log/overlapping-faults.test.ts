@@ -25,28 +25,28 @@ const REMOTE: Pick<RemotePart, 'copiedUntil'> = { copiedUntil: () => 6 };
 const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const SECOND_SEGMENT = `${DIRECTORY}/00000000000000000002.log`;
 const MANIFEST = `${DIRECTORY}/.samsa-manifest`;
-/** Holding this stalls the flush that follows a roll. */
+/** Blocking this stalls the flush that follows a roll. */
 const INDEX_WRITE = /^write .*\.index$/;
 
-/** A disk on which operations can be held. Those that are held at a crash never finish. */
+/** A disk on which operations can be blocked. Those that are blocked at a crash never finish. */
 function newDisk(seed = 1) {
-  let held: { readonly pattern: RegExp; readonly until: Promise<void> } | undefined;
+  let blocked: { readonly pattern: RegExp; readonly until: Promise<void> } | undefined;
   const fs = new MemoryFileSystem({
     tracksDurability: true,
     random: seededRandom(seed),
-    takeTime: async (operation, path) => (held?.pattern.test(`${operation} ${path}`) ? held.until : undefined),
+    takeTime: async (operation, path) => (blocked?.pattern.test(`${operation} ${path}`) ? blocked.until : undefined),
   });
   return {
     fs,
-    /** Holds the operations that match `operation path`, and returns a function that releases them. */
-    hold(pattern: RegExp): () => void {
+    /** Blocks the operations that match `operation path`, and returns a function that releases them. */
+    block(pattern: RegExp): () => void {
       let release = (): void => {};
-      held = { pattern, until: new Promise((resolve) => (release = resolve)) };
+      blocked = { pattern, until: new Promise((resolve) => (release = resolve)) };
       return release;
     },
     async crash(how: 'crash' | 'kill' = 'crash'): Promise<void> {
       await drain();
-      held = undefined;
+      blocked = undefined;
       fs[how]();
     },
     async shorten(path: string, bytes: number): Promise<void> {
@@ -63,9 +63,9 @@ describe.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
 ])('after a change to compaction and %s', (_, proceed) => {
   it('a lost write is not taken for a gap', async () => {
     for (let seed = 1; seed <= 15; seed++) {
-      const { fs, hold, crash } = newDisk(seed);
+      const { fs, block, crash } = newDisk(seed);
       const { logs, log } = await start(fs, SMALL);
-      hold(INDEX_WRITE);
+      block(INDEX_WRITE);
       await commit(log, values('v', 9));
       log.updateConfig({ ...log.config, ...COMPACT });
       void proceed(logs, log);
@@ -76,13 +76,13 @@ describe.each<[string, (logs: LogManager, log: Log) => Promise<unknown>]>([
   });
 
   it('damage to a recovered segment is reported', async () => {
-    const { fs, hold, crash, shorten } = newDisk();
-    hold(INDEX_WRITE);
+    const { fs, block, crash, shorten } = newDisk();
+    block(INDEX_WRITE);
     await commit((await start(fs, SMALL)).log, values('v', 5));
     await crash('kill');
     const { logs, log } = await start(fs, COMPACT);
     log.updateHighWatermark(5);
-    hold(/\.cleaned$/);
+    block(/\.cleaned$/);
     void proceed(logs, log);
     await crash('kill');
     await shorten(SECOND_SEGMENT, SIZE);
@@ -97,10 +97,10 @@ describe('once a flush fails', () => {
     ['a manifest write', (log) => log.saveManifest()],
     ['a batched close', async (log, fs) => log.close(await WriteBatch.begin(fs, '/data'))],
   ])('%s that has waited for it fails too', async (_, change) => {
-    const { fs, hold } = newDisk();
+    const { fs, block } = newDisk();
     const { log } = await start(fs);
     await commit(log, values('v', 3));
-    const release = hold(/^syncDirectory \/data$/);
+    const release = block(/^syncDirectory \/data$/);
     fs.inject({ operation: 'syncDirectory', path: /^\/data$/, code: 'EIO', times: 1 });
     const outcomes = Promise.allSettled([log.flush(), change(log, fs)]);
     await drain().then(release);
@@ -108,11 +108,11 @@ describe('once a flush fails', () => {
   });
 
   it('a journal checkpoint that has waited for it does not advance the recovery point', async () => {
-    const { fs, hold } = newDisk();
+    const { fs, block } = newDisk();
     const { log } = await start(fs, DURABLE);
     await commit(log, ['v0', 'v1']);
     const before = log.recoveryPoint;
-    const release = hold(/^sync .*\.log$/);
+    const release = block(/^sync .*\.log$/);
     const flushing = log.flush();
     await commit(log, values('w', 40));
     fs.inject({ operation: 'sync', path: /\.log$/, code: 'EIO', times: 1 });
@@ -125,13 +125,13 @@ describe('once a flush fails', () => {
 
 describe('a flush does not take the log directory offline', () => {
   it('while its log is being deleted', async () => {
-    const { fs, hold } = newDisk();
+    const { fs, block } = newDisk();
     const { logs, log } = await start(fs);
     await commit(log, ['v0']);
-    const finishRename = hold(/^rename .*orders-0/);
+    const finishRename = block(/^rename .*orders-0/);
     const deleting = logs.delete([TP]);
     await drain();
-    const finishFlush = hold(/^syncDirectory .*orders-0/);
+    const finishFlush = block(/^syncDirectory .*orders-0/);
     const flushing = log.flush();
     await drain().then(finishRename);
     await drain().then(finishFlush);
@@ -152,11 +152,11 @@ describe('a flush does not take the log directory offline', () => {
 });
 
 it('a compaction that a truncation has overtaken does not let uncommitted records replace committed ones', async () => {
-  const { fs, hold } = newDisk();
+  const { fs, block } = newDisk();
   const { logs, log } = await start(fs, COMPACT);
   await commit(log, values('v', 9));
   await drain();
-  const release = hold(/^sync .*cleaner-offset/);
+  const release = block(/^sync .*cleaner-offset/);
   const compacting = logs.compact();
   await drain();
   await log.truncateTo(1);
@@ -194,14 +194,14 @@ it('a gap that a truncation has left is not taken for damage when the manifest i
 });
 
 it('an interrupted local retention keeps open transactions if the manifest is lost', async () => {
-  const { fs, hold, crash } = newDisk();
+  const { fs, block, crash } = newDisk();
   const { log } = await start(fs, TIERED);
   await log.appendAsFollower(produced(8, 0, ['v0'], { isTransactional: true }));
   await commit(log, values('v', 6));
   await drain();
   await fs.remove(SECOND_SEGMENT.replace('.log', '.snapshot'));
   log.tiered.remote = REMOTE as RemotePart;
-  hold(/^rename .*2\.log(\.deleted)?$/);
+  block(/^rename .*2\.log(\.deleted)?$/);
   void log.deleteOldSegments();
   await crash('kill');
   await fs.remove(MANIFEST);
@@ -214,13 +214,13 @@ describe('deleted records', () => {
     ['DeleteRecords', (log) => log.saveManifest()],
     ['an interrupted retention', (log) => log.deleteOldSegments()],
   ])('that are damaged after %s cost no others', async (_, proceed) => {
-    const { fs, hold, crash, shorten } = newDisk();
+    const { fs, block, crash, shorten } = newDisk();
     const { log } = await start(fs, SMALL);
     await commit(log, values('v', 5));
     await log.flush();
     await drain();
     log.incrementLogStartOffset(4);
-    hold(/^rename .*\.(log|index|deleted)$/);
+    block(/^rename .*\.(log|index|deleted)$/);
     void proceed(log);
     await crash();
     await shorten(FIRST_SEGMENT, SIZE + 9);
@@ -230,9 +230,9 @@ describe('deleted records', () => {
 
   it('that a power failure has lost cost no others when the manifest is lost later', async () => {
     for (let seed = 1; seed <= 15; seed++) {
-      const { fs, hold, crash } = newDisk(seed);
+      const { fs, block, crash } = newDisk(seed);
       const { log } = await start(fs, SMALL);
-      hold(INDEX_WRITE);
+      block(INDEX_WRITE);
       await commit(log, values('v', 5));
       log.incrementLogStartOffset(4);
       await log.saveManifest();
@@ -262,7 +262,7 @@ describe('deleted records', () => {
   it('return with their hole if retention is interrupted and the manifest is lost', async () => {
     const disk = newDisk();
     const log = await withDeletedHole(disk, SMALL, 2);
-    disk.hold(/^rename .*0\.(log|index)(\.deleted)?$/);
+    disk.block(/^rename .*0\.(log|index)(\.deleted)?$/);
     void log.deleteOldSegments();
     await disk.crash('kill');
     await disk.fs.remove(MANIFEST);
@@ -274,7 +274,7 @@ describe('deleted records', () => {
     const disk = newDisk();
     const log = await withDeletedHole(disk, TIERED, 2);
     log.tiered.remote = REMOTE as RemotePart;
-    disk.hold(/^rename .*0\.(log|index)(\.deleted)?$/);
+    disk.block(/^rename .*0\.(log|index)(\.deleted)?$/);
     void log.deleteOldSegments();
     await disk.crash('kill');
     await disk.fs.remove(MANIFEST);
@@ -285,7 +285,7 @@ describe('deleted records', () => {
     const disk = newDisk();
     const log = await withDeletedHole(disk, TIERED, 2);
     log.tiered.remote = REMOTE as RemotePart;
-    disk.hold(/^rename .*\.log\.(damaged|tmp)$/);
+    disk.block(/^rename .*\.log\.(damaged|tmp)$/);
     void log.deleteOldSegments();
     await disk.crash();
     const { log: recovered } = await start(disk.fs, TIERED);
@@ -383,8 +383,8 @@ it('a move that has no space to save what its damaged source lacks does not prev
 
 it('a corrupt offset is still found after a crash has interrupted the truncation before it', async () => {
   for (let step = 1, isDone = false; !isDone; step++) {
-    const { fs, hold, crash } = newDisk();
-    hold(INDEX_WRITE);
+    const { fs, block, crash } = newDisk();
+    block(INDEX_WRITE);
     await commit((await start(fs, SMALL)).log, values('v', 5));
     await crash('kill');
     fs.remount();
@@ -422,13 +422,13 @@ it('a crash while a tiered log restarts at its own first segment keeps the open 
 
 it('a damaged end that was refetched does not return after a crash in its recovery', async () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const { fs, hold, crash } = newDisk(seed);
+    const { fs, block, crash } = newDisk(seed);
     const first = await start(fs);
     await commit(first.log, ['v0', 'v1']);
     await first.logs.close();
     await fs.writeFile(FIRST_SEGMENT, (await fs.readFile(FIRST_SEGMENT)).fill(0x55, 2 * SIZE - 2), { sync: true });
     await fs.remove(FIRST_SEGMENT.replace('.log', '.index'));
-    hold(/^sync .*0\.log$/);
+    block(/^sync .*0\.log$/);
     void start(fs);
     await crash('kill');
     const { logs, log } = await start(fs);
@@ -456,9 +456,9 @@ it('a log that was set aside returns with its flushed offset', async () => {
 });
 
 it('the manifest keeps the size of a compacted segment while its successor is created', async () => {
-  const { fs, hold, crash, shorten } = newDisk();
+  const { fs, block, crash, shorten } = newDisk();
   const { log } = await start(fs, COMPACT);
-  const finishFirstRoll = hold(INDEX_WRITE);
+  const finishFirstRoll = block(INDEX_WRITE);
   await commit(log, values('v', 4));
   let finishCreation = (): void => {};
   const mayCreate = new Promise<void>((resolve) => (finishCreation = resolve));
@@ -467,7 +467,7 @@ it('the manifest keeps the size of a compacted segment while its successor is cr
   const appending = commit(log, ['v4']);
   await drain().then(finishFirstRoll);
   await drain();
-  hold(INDEX_WRITE);
+  block(INDEX_WRITE);
   finishCreation();
   await appending;
   await crash('kill');

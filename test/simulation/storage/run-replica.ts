@@ -169,9 +169,9 @@ class Replica extends World {
       ...{ logs: this.#logs, replicas: NO_REPLICAS, clock: this.#ports.clock, logger: loggerOf(this) },
       maxBytesPerSecond: () => 20_000,
       assign: async ({ topicId, directoryId }) => {
+        this.#checkSavedRecords();
         // The move of a deleted topic's log does not assign the new topic's.
         if (topicId !== this.#model.topicId) return;
-        this.#checkSavedRecords();
         this.#assigned = directoryId;
         Object.assign(this.#model, { exportedStart: 0, mayHaveOldCopy: true });
       },
