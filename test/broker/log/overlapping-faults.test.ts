@@ -363,6 +363,31 @@ it('a log that was set aside does not return with the start offset of another to
   expect(await valuesIn((await start(fs, {}, knowing(TOPIC_ID))).log)).toEqual(values('v', 3));
 });
 
+describe.each([
+  ['/data', '/other'],
+  ['/other', '/data'],
+])('an old copy does not displace a log that retention has emptied, with %s loaded first', (...dirs) => {
+  it.each([
+    ['if neither is assigned', undefined],
+    ['if it was set aside and is assigned again', '/other'],
+  ])('%s', async (_, assigned) => {
+    const { fs, crash } = newDisk();
+    const old = await start(fs, {}, { dirs: ['/other'] });
+    for (const offset of [0, 1]) await old.log.appendAsFollower(at(offset, 1));
+    await old.logs.close();
+    if (assigned !== undefined) await (await open(fs, {}, { dirs: ['/other'], topicName: () => undefined })).close();
+    const { log } = await start(fs, { retentionBytes: 0 });
+    for (const offset of [0, 1, 2, 3]) await log.appendAsFollower(at(offset, 4));
+    log.updateHighWatermark(4);
+    await log.deleteOldSegments();
+    await crash('kill');
+    const directoryIds = new Map(dirs.map((dir) => [dir, dir]));
+    const metadata = { topicName: () => TP.topic, assignedDirectory: () => assigned };
+    const { log: served } = await start(fs, {}, { dirs, directoryIds, ...metadata });
+    expect([served.logStartOffset, served.logEndOffset]).toEqual([4, 4]);
+  });
+});
+
 it('a move that has no space to save what its damaged source lacks does not prevent startup', async () => {
   const { fs, shorten } = newDisk();
   const future = `/other/orders-0.${'a'.repeat(32)}-future`;

@@ -231,10 +231,8 @@ export class LogDiscovery {
           'of them out of the log directories, and keep it until you know that the other one has all records',
       );
     }
-    const isLater = (found.log.latestEpoch() ?? -1) > (loaded.log.latestEpoch() ?? -1);
-    const isOutdated =
-      wasStray && (found.log.latestEpoch() ?? Number.POSITIVE_INFINITY) < (loaded.log.latestEpoch() ?? -1);
-    const isPreferred = isAssigned(found) ? !isOutdated : isLater && !isAssigned(loaded);
+    const isOutdated = wasStray && found.log.latestEpoch() !== undefined && isLater(loaded.log, found.log);
+    const isPreferred = isAssigned(found) ? !isOutdated : isLater(found.log, loaded.log) && !isAssigned(loaded);
     const [named, other] = isPreferred ? [found, loaded] : [loaded, found];
     // Use the other log if the assigned one is empty, stale or damaged, so that the other log's records are not lost.
     const mayLack = other.log.logEndOffset > named.log.logEndOffset || named.log.damagedFrom !== undefined;
@@ -324,6 +322,12 @@ async function inheritStart({ log, home }: HeldLog, replaced: Log): Promise<void
   log.incrementLogStartOffset(start);
   await log.saveManifest();
   await home.setLogStart(log.topicPartition, log.logStartOffset);
+}
+
+/** Whether `log` was written later than `other`. A log that retention has emptied has offsets but no leader epoch. */
+function isLater(log: Log, other: Log): boolean {
+  const [epoch, otherEpoch] = [log.latestEpoch(), other.latestEpoch()];
+  return epoch === undefined || otherEpoch === undefined ? log.logEndOffset > other.logEndOffset : epoch > otherEpoch;
 }
 
 /**
