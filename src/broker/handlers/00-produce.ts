@@ -18,7 +18,6 @@ import {
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import { noRoomError } from '../log/appends/prepare.ts';
 import type { AppendInfo, TransactionRules } from '../log/log.ts';
-import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
@@ -26,12 +25,12 @@ import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
 import {
   authorizeExtension,
-  isSentByBroker,
+  chargedClientOf,
+  identifySender,
   ScheduledRecords,
-  senderOf,
   startExtension,
 } from './produce-extensions/extensions.ts';
-import type { PartitionWrite, ProduceCall, ProduceRequest } from './produce-extensions/partition-write.ts';
+import type { PartitionWrite, ProduceCall, ProduceRequest, Sender } from './produce-extensions/partition-write.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
 import { type Attempt, attemptOf, checkRetryOrder, rejectBatch, type Target } from './shared/rejected-batches.ts';
@@ -91,10 +90,10 @@ export const produce = handler({
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.clientId);
     const running = new RunningProduce(request, context, broker);
-    if (!running.isFromBroker) context.quota?.produced();
-    if (request.acks === 0 || running.isFromBroker) context.quota?.exempt();
+    const { isBroker } = running.sender;
+    if (!isBroker) context.quota?.produced();
+    if (request.acks === 0 || isBroker) context.quota?.exempt();
     if (context.apiVersion < FIRST_SERVED_VERSION) {
       throw new KafkaError(
         'UNSUPPORTED_VERSION',
@@ -106,7 +105,7 @@ export const produce = handler({
     }
     if (!authorizeExtension(running)) checkTransaction(request, context, broker);
     const backlog = broker.produceBacklog;
-    const mayWait = backlog.isCongested && !running.isFromBroker;
+    const mayWait = backlog.isCongested && !isBroker;
     if (!mayWait || !backlog.holdsBack(poolClientOf(context))) return running.start();
     backlog.defer(
       poolClientOf(context),
@@ -135,7 +134,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly request: ProduceRequest;
   readonly context: RequestContext;
   readonly broker: BrokerContext;
-  readonly isFromBroker: boolean;
+  readonly sender: Sender;
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;
@@ -157,7 +156,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     this.request = request;
     this.context = context;
     this.broker = broker;
-    this.isFromBroker = isSentByBroker(this);
+    this.sender = identifySender(request, context, broker);
   }
 
   /**
@@ -270,12 +269,11 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   }
 
   get client(): string {
-    return this.isUrgent ? senderOf(this.produce) : poolClientOf(this.produce.context);
+    return chargedClientOf(this.produce);
   }
 
-  /** True for the batches of `sendBatch`. A broker's other batches have no transactional ID, and keep their order. */
   get isUrgent(): boolean {
-    return this.produce.isFromBroker && this.produce.request.transactionalId !== null;
+    return this.produce.sender.isUrgent;
   }
 
   start(records: Buffer | null): void {
@@ -296,8 +294,8 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   }
 
   authorize(topic: string): Partition {
-    const { context, broker, isFromBroker } = this.produce;
-    if (!isFromBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
+    const { context, broker, sender } = this.produce;
+    if (!sender.isBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
     this.#partition = broker.replicas.get({ topic, partition: this.index });
     if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || CLOSED_TOPICS.has(topic))) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
@@ -306,12 +304,12 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   }
 
   checkBatch(partition: Partition, records: Buffer | null): Buffer {
-    const { context, isFromBroker } = this.produce;
+    const { context, sender } = this.produce;
     if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
     checkFormat(records, context.apiVersion);
     // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
     // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
-    const needsHold = partition.mayFailOverToKafka && !isFromBroker;
+    const needsHold = partition.mayFailOverToKafka && !sender.isBroker;
     if (needsHold && attemptOf(records) !== undefined) context.holdNextRequest();
     return records;
   }
@@ -368,7 +366,7 @@ class PartitionProduce implements PartitionWrite, UncommittedAppend, Target {
   }
 
   waiting(): void {
-    if (this.#waitingClient !== undefined || this.produce.isFromBroker) return;
+    if (this.#waitingClient !== undefined || this.produce.sender.isBroker) return;
     this.#waitingClient = this.client;
     this.produce.broker.produceBacklog.add(this.#waitingClient);
   }

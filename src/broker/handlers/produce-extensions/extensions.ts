@@ -6,6 +6,7 @@
  * | --- | --- |
  * | append to a mirror partition, or stop it (ADR 0093) | a reserved transactional ID |
  * | copy delayed messages to a mirror partition (ADR 0130) | another reserved transactional ID |
+ * | fence a mirror's former coordinator (ADR 0094) | the coordinator's client ID |
  * | schedule or cancel messages (ADR 0098) | a reserved base offset |
  * | request from a broker to the scheduler | the same base offset, on `__scheduled_messages` |
  * | scheduled records in an ordinary batch | record headers, which the log finds while validating the batch |
@@ -19,10 +20,12 @@ import { OWN_LISTENER } from '../../../common/config/listeners.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
 import type { AppendInfo } from '../../log/appends/appender.ts';
 import { WAITING_BYTES } from '../../log/appends/prepare.ts';
+import { fenceMirrorCoordinator } from '../../metadata/control/mirror-control.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { mayDoToCluster } from '../access/access.ts';
-import type { ClientSession } from '../request-context.ts';
-import type { PartitionWrite, ProduceCall } from './partition-write.ts';
+import type { BrokerContext } from '../context.ts';
+import { type ClientSession, poolClientOf, type RequestContext } from '../request-context.ts';
+import type { PartitionWrite, ProduceCall, ProduceRequest, Sender } from './partition-write.ts';
 import { isSchedulerRequest, serveBroker, serveClient, serveCopies } from './scheduling.ts';
 
 export { ScheduledRecords } from './scheduling.ts';
@@ -30,12 +33,21 @@ export { ScheduledRecords } from './scheduling.ts';
 /** Matches the client ID that `BrokerClient` uses, and captures the broker ID. */
 const BROKER_CLIENT_ID = /^broker-(\d+)$/;
 
+const CLIENT: Sender = { isBroker: false, isUrgent: false };
+
+/** @throws NOT_COORDINATOR if the sender is a mirror's former coordinator */
+export function identifySender(request: ProduceRequest, context: RequestContext, broker: BrokerContext): Sender {
+  fenceMirrorCoordinator(broker.image(), context.clientId);
+  if (!isSentByBroker(request, context, broker)) return CLIENT;
+  // Only `sendBatch` sets a transactional ID. A broker's other batches keep their order.
+  return { isBroker: true, isUrgent: request.transactionalId !== null };
+}
+
 /**
- * Whether the request comes from a broker, even this one, that writes scheduled messages or dead letters. They have
- * already been authorized and counted against a client's quota. Without an authorizer, every client has the
- * ClusterAction permission, so a broker proves its identity with its incarnation ID (see `sendBatch`).
+ * Without an authorizer, every client has the ClusterAction permission, so a broker proves its identity with its
+ * incarnation ID (see `sendBatch`).
  */
-export function isSentByBroker({ request, context, broker }: ProduceCall): boolean {
+function isSentByBroker(request: ProduceRequest, context: RequestContext, broker: BrokerContext): boolean {
   const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
   if (id === undefined) return false;
   if (context.listenerName !== broker.config.interBrokerListenerName && context.listenerName !== OWN_LISTENER)
@@ -48,10 +60,13 @@ const senders = new WeakMap<ClientSession, string>();
 let senderCount = 0;
 
 /**
- * Names the connection of a broker's request, which stands for the user that the broker writes for (see
- * `brokerProducer`). Their batches thereby take turns in the worker threads.
+ * Names the client that the batches are charged to in shared pools. For urgent batches, that is the broker's connection,
+ * which stands for the user that the broker writes for (see `brokerProducer`). Users thereby take turns in the worker
+ * threads.
  */
-export function senderOf({ context: { session } }: ProduceCall): string {
+export function chargedClientOf({ context, sender }: ProduceCall): string {
+  if (!sender.isUrgent) return poolClientOf(context);
+  const { session } = context;
   if (!senders.has(session)) senders.set(session, `(broker connection ${senderCount++})`);
   return senders.get(session)!;
 }
@@ -107,7 +122,7 @@ export function startExtension(write: PartitionWrite, topic: string, records: Bu
 }
 
 /** Aborts a mirror partition's open transactions, some at a time. Resolves with the last append. */
-async function stopMirroring(partition: Partition, { scheduler }: ProduceCall['broker']): Promise<AppendInfo> {
+async function stopMirroring(partition: Partition, { scheduler }: BrokerContext): Promise<AppendInfo> {
   const { leaderEpoch } = partition;
   const slices = scheduler.slices().begin();
   for (;;) {

@@ -7,10 +7,21 @@ import type { RequestContext } from '../request-context.ts';
 
 export type ProduceRequest = Decoded<typeof produceRequest>;
 
+export interface Sender {
+  /**
+   * Whether a broker, even this one, writes scheduled messages or dead letters. They have already been authorized and
+   * counted against a client's quota.
+   */
+  readonly isBroker: boolean;
+  /** Whether the batches may overtake waiting ones, because they have no order. */
+  readonly isUrgent: boolean;
+}
+
 export interface ProduceCall {
   readonly request: ProduceRequest;
   readonly context: RequestContext;
   readonly broker: BrokerContext;
+  readonly sender: Sender;
 }
 
 /**
