@@ -1,6 +1,5 @@
 /** Opens the broker's logs and creates the replica manager. */
 
-import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { dataSafetyFindings } from '../health/data-safety.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
@@ -8,7 +7,7 @@ import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LogDirs } from '../peers/log-dirs.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { LogDirMoves } from '../replication/log-dir-moves.ts';
-import { handReplicasOver, lacksEligibleLog } from '../replication/replica-handover.ts';
+import { lacksEligibleLog, ReplicaHandovers } from '../replication/replica-handover.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import type { ClusterMember } from './open-metadata.ts';
 
@@ -20,12 +19,6 @@ export interface Storage {
   /** The usable entries of `log.dirs`. */
   readonly onlineDirs: readonly string[];
 }
-
-/**
- * How often the broker checks whether to take replicas offline or bring them back online. These checks start the first
- * time that a log is damaged or a disk is full.
- */
-const HANDOVER_CHECK_MS = 1000;
 
 /** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
 export async function openStorage(
@@ -60,36 +53,17 @@ export async function openStorage(
     epochBeforeKill: logs.epochBeforeKill,
   });
   await logs.recordBrokerEpoch(life.epochForCleanStop);
-  const handOver = (): Promise<void> =>
-    handReplicasOver({
-      nodeId: config.nodeId,
-      image: () => metadata.image(),
-      logs,
-      logger: loggers.named('samsa.log'),
-      assign: (assignments) =>
-        channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
-    });
-  const handovers = new BackgroundTasks(clock, loggers.named('samsa.log'));
-  let mayStartChecks = true;
-  // Once started, the checks keep running even after the problem is gone, because a replica may be marked offline in
-  // the metadata only after its disk has free space again.
-  const startChecks = (): void => {
-    if (mayStartChecks) handovers.every(HANDOVER_CHECK_MS, 'the handover of replicas', handOver);
-    mayStartChecks = false;
-  };
-  for (const diskSpace of ports.diskSpaces.values()) {
-    diskSpace.react = async () => {
-      startChecks();
-      // Run the handover and the log cleanup concurrently. Producers with acks=all are blocked until the handover
-      // completes, so it must not be delayed.
-      await Promise.all([handOver(), logs.cleanup()]);
-    };
-  }
-  if ([...logs.all()].some(({ damagedFrom }) => damagedFrom !== undefined)) startChecks();
-  running.add('handover of replicas', () => {
-    mayStartChecks = false;
-    handovers.stop();
+  const handovers = new ReplicaHandovers({
+    nodeId: config.nodeId,
+    image: () => metadata.image(),
+    logs,
+    clock,
+    diskSpaces: ports.diskSpaces.values(),
+    logger: loggers.named('samsa.log'),
+    assign: (assignments) =>
+      channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
   });
+  running.add('handover of replicas', () => handovers.stop());
   const replicas = new ReplicaManager({
     localBrokerId: config.nodeId,
     brokerEpoch: () => life.epoch,
@@ -108,14 +82,14 @@ export async function openStorage(
     lostDirectoryIds: config.samsaLogDirsLost,
     onMisplaced: (replica) => {
       const home = logs.directories().find(({ id }) => id === replica.directoryId);
-      // Do not report the replica if its log directory is full. In that case, `handReplicasOver` decides which
+      // Do not report the replica if its log directory is full. In that case, `ReplicaHandovers` decides which
       // directory to report.
       if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
     },
   });
   onLogFailure = () => {
     replicas.onDirectoryFailure();
-    startChecks();
+    handovers.startChecks();
   };
   running.add('replicas', () => replicas.stop());
   const onlineDirs = logDirs.watch(logs, replicas);

@@ -1,13 +1,24 @@
+import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
 import { DirectoryId, type MetadataImage } from '../metadata/image/image.ts';
 
+/**
+ * How often the broker checks whether to take replicas offline or bring them back online. These checks start the first
+ * time that a log is damaged or a disk is full.
+ */
+const HANDOVER_CHECK_MS = 1000;
+
 interface ReplicaHandoverOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
-  readonly logs: Pick<LogManager, 'all' | 'directoryId' | 'directories'>;
+  readonly logs: Pick<LogManager, 'all' | 'directoryId' | 'directories' | 'cleanup'>;
+  readonly clock: Clock;
+  readonly diskSpaces: Iterable<DiskSpace>;
   /** Records the replicas' directory assignments in the metadata. */
   readonly assign: (assignments: readonly ReplicaAssignment[]) => Promise<unknown>;
   readonly logger: Logger;
@@ -17,24 +28,56 @@ interface ReplicaHandoverOptions {
  * Hands the partitions of affected replicas over to other brokers where possible, and brings replicas that have
  * recovered back online.
  */
-export async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverOptions): Promise<void> {
-  const assignments = changedAssignments(options);
-  if (assignments.length === 0) return;
-  await assign(assignments);
-  const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
-  const replicas = { handedOver, back: assignments.length - handedOver };
-  logger.warn(
-    replicas,
-    'took replicas offline because of full disks or damaged logs, or brought such replicas back online',
-  );
+export class ReplicaHandovers {
+  readonly #options: ReplicaHandoverOptions;
+  readonly #tasks: BackgroundTasks;
+  #mayStartChecks = true;
+
+  constructor(options: ReplicaHandoverOptions) {
+    const { logs, clock, diskSpaces, logger } = options;
+    this.#options = options;
+    this.#tasks = new BackgroundTasks(clock, logger);
+    for (const diskSpace of diskSpaces) {
+      diskSpace.react = async () => {
+        this.startChecks();
+        // Run the handover and the log cleanup concurrently. Producers with acks=all are blocked until the handover
+        // completes, so it must not be delayed.
+        await Promise.all([this.#handOver(), logs.cleanup()]);
+      };
+    }
+    if ([...logs.all()].some(({ damagedFrom }) => damagedFrom !== undefined)) this.startChecks();
+  }
+
+  /**
+   * Once started, the checks keep running even after the problem is gone, because a replica may be marked offline in
+   * the metadata only after its disk has free space again.
+   */
+  startChecks(): void {
+    if (this.#mayStartChecks) this.#tasks.every(HANDOVER_CHECK_MS, 'the handover of replicas', () => this.#handOver());
+    this.#mayStartChecks = false;
+  }
+
+  stop(): void {
+    this.#mayStartChecks = false;
+    this.#tasks.stop();
+  }
+
+  async #handOver(): Promise<void> {
+    const { assign, logger } = this.#options;
+    const assignments = changedAssignments(this.#options);
+    if (assignments.length === 0) return;
+    await assign(assignments);
+    const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
+    const replicas = { handedOver, back: assignments.length - handedOver };
+    logger.warn(
+      replicas,
+      'took replicas offline because of full disks or damaged logs, or brought such replicas back online',
+    );
+  }
 }
 
 /** Returns the new directory assignments for the replicas that must be taken offline or brought back online. */
-function changedAssignments({
-  nodeId,
-  image,
-  logs,
-}: Pick<ReplicaHandoverOptions, 'nodeId' | 'image' | 'logs'>): ReplicaAssignment[] {
+function changedAssignments({ nodeId, image, logs }: ReplicaHandoverOptions): ReplicaAssignment[] {
   const { features, topicsById } = image();
   if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return [];
   const assignments: ReplicaAssignment[] = [];
