@@ -1,6 +1,7 @@
 /** Faults that need two things at once: a race between two operations, or a crash and a damaged file. */
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
@@ -344,23 +345,70 @@ it('the batch that replaces a lost segment has the leader epoch that recovery fi
   expect([log.damagedFrom, log.epochForOffset(1), hole!.partitionLeaderEpoch]).toEqual([2, 2, 2]);
 });
 
-it('a log that was set aside does not return with the start offset of another topic', async () => {
-  const { fs } = newDisk();
-  const otherId = 'AFPpPkkETgKu4FkSwtEJAA';
+describe('a log that was set aside does not inherit from a later topic with the same name', () => {
+  const OTHER_ID = 'AFPpPkkETgKu4FkSwtEJAA';
+  const CONFIG = { ...COMPACT, deleteRetentionMs: 0, minCleanableDirtyRatio: 0 };
+  const clock = new SimulatedClock(NOW);
   const knowing = (topicId: string) => ({
     directoryIds: new Map([['/data', 'disk']]),
     assignedDirectory: () => 'disk',
     topicName: (id: string) => (id === topicId ? TP.topic : undefined),
   });
-  const first = await start(fs);
-  await commit(first.log, values('v', 3));
+  async function restored(fill: (log: Log) => Promise<void>, use: (logs: LogManager, other: Log) => Promise<unknown>) {
+    const { fs } = newDisk();
+    const first = await start(fs, CONFIG);
+    await fill(first.log);
+    await first.logs.close();
+    const logs = await open(fs, CONFIG, knowing(OTHER_ID));
+    await use(logs, await logs.getOrCreate(TP, OTHER_ID));
+    await logs.close();
+    return start(fs, CONFIG, { ...knowing(TOPIC_ID), clock });
+  }
+
+  it('its start offset, recovery point or high watermark', async () => {
+    const { log } = await restored(
+      (log) => commit(log, values('v', 3)),
+      async (_, other) => {
+        await commit(other, values('w', 9));
+        other.incrementLogStartOffset(5);
+      },
+    );
+    expect([await valuesIn(log), log.damagedFrom, log.highWatermark]).toEqual([values('v', 3), undefined, 0]);
+  });
+
+  it('its cleaner offset, which would bring a deleted key back', async () => {
+    const { logs, log } = await restored(
+      async (log) => {
+        await commit(log, ['k']);
+        await append(log, buildBatch([{ timestamp: NOW, key: Buffer.from('k'), value: null }]));
+        await commit(log, values('v', 6));
+      },
+      (logs, other) => commit(other, values('w', 5)).then(() => logs.compact()),
+    );
+    for (const prefix of 'xyz') {
+      await commit(log, values(prefix, 4));
+      await logs.compact();
+      await clock.advance(10);
+    }
+    expect(await valuesIn(log)).not.toContain('k');
+  });
+});
+
+it('a truncation succeeds after the disk was too full for local retention to checkpoint the start offset', async () => {
+  const { fs } = newDisk();
+  const first = await start(fs, TIERED);
+  await commit(first.log, values('v', 9));
   await first.logs.close();
-  const logs = await open(fs, {}, knowing(otherId));
-  const other = await logs.getOrCreate(TP, otherId);
-  await commit(other, values('w', 9));
-  other.incrementLogStartOffset(5);
-  await logs.close();
-  expect(await valuesIn((await start(fs, {}, knowing(TOPIC_ID))).log)).toEqual(values('v', 3));
+  await fs.remove(`${DIRECTORY}/00000000000000000004.log`);
+  const { log } = await start(fs, TIERED);
+  log.updateHighWatermark(9);
+  const remote: typeof REMOTE = { copiedUntil: () => 2 };
+  log.tiered.remote = remote as RemotePart;
+  const freeSpace = fs.inject({ operation: 'write', path: /log-start-offset/, code: 'ENOSPC' });
+  expect(await log.deleteOldSegments()).toBe(1);
+  freeSpace();
+  await log.truncateTo(4);
+  expect([log.logEndOffset, log.isOffline]).toEqual([4, false]);
 });
 
 describe.each([
@@ -386,6 +434,19 @@ describe.each([
     const { log: served } = await start(fs, {}, { dirs, directoryIds, ...metadata });
     expect([served.logStartOffset, served.logEndOffset]).toEqual([4, 4]);
   });
+});
+
+it.each(['/data', '/other'])('an old copy in %s does not undo the retention that emptied a log', async (oldDir) => {
+  const { fs } = newDisk();
+  const dirs = ['/data', '/other'];
+  for (const dir of dirs) {
+    const { logs, log } = await start(fs, { retentionBytes: 0 }, { dirs: [dir] });
+    await commit(log, values('v', 4));
+    if (dir !== oldDir) await log.deleteOldSegments();
+    await logs.close();
+  }
+  const { log } = await start(fs, {}, { dirs });
+  expect([log.logStartOffset, log.logEndOffset]).toEqual([4, 4]);
 });
 
 it('a move that has no space to save what its damaged source lacks does not prevent startup', async () => {

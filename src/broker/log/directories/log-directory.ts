@@ -189,6 +189,18 @@ export class LogDirectory {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
 
+  /**
+   * Prepares the return of a log that was set aside, because a later topic with the same name may have written the
+   * checkpoints. The start offset and the cleaner's offset are always reset, which is safe: the manifest has the former,
+   * and the cleaner's entry stays as evidence of gaps. The log's own recovery point must stay, since it shows damage.
+   */
+  async resetOffsets(tp: TopicPartition, topicId: string): Promise<void> {
+    const isOfAnother = (this.inventory.topicIdOf(partitionName(tp)) ?? topicId) !== topicId;
+    for (const checkpoint of isOfAnother ? CHECKPOINTS : ([LOG_STARTS, CLEANER_OFFSETS] as const)) {
+      if ((this.#offset(checkpoint, tp) ?? 0) > 0) await this.#setOffset(checkpoint, tp, 0);
+    }
+  }
+
   #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
     return this.#edit(checkpoint, [[partitionName({ topic, partition }), { topic, partition, offset }]]);
   }
@@ -312,8 +324,10 @@ export class LogDirectory {
    * a crash.
    */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
-    await this.#writes.get(LOG_STARTS);
-    if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
+    // A write that found the disk full has left an older file, but the directory online.
+    const [{ status }] = await Promise.allSettled([this.#writes.get(LOG_STARTS)]);
+    const stored = this.logStart(tp);
+    if (status === 'rejected' || stored > offset) await this.setLogStart(tp, Math.min(offset, stored));
   }
 
   /** Writes the clean shutdown marker, so that the next startup skips recovery. */

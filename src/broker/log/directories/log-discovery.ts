@@ -173,8 +173,7 @@ export class LogDiscovery {
     const isAssigned = home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id;
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
-      // The start offset of a later topic with the same name would delete these records. The manifest has their own.
-      if ((home.logStart(topicPartition) ?? 0) > 0) await home.setLogStart(topicPartition, 0);
+      await home.resetOffsets(topicPartition, topicId);
       await fs.rename(directory, path);
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');
@@ -327,7 +326,8 @@ async function inheritStart({ log, home }: HeldLog, replaced: Log): Promise<void
 /** Whether `log` was written later than `other`. A log that retention has emptied has offsets but no leader epoch. */
 function isLater(log: Log, other: Log): boolean {
   const [epoch, otherEpoch] = [log.latestEpoch(), other.latestEpoch()];
-  return epoch === undefined || otherEpoch === undefined ? log.logEndOffset > other.logEndOffset : epoch > otherEpoch;
+  if (epoch !== undefined && otherEpoch !== undefined) return epoch > otherEpoch;
+  return (log.logEndOffset - other.logEndOffset || log.logStartOffset - other.logStartOffset) > 0;
 }
 
 /**

@@ -34,6 +34,10 @@ export class LogInventory {
     return [...this.#topicIds];
   }
 
+  topicIdOf(name: string): string | undefined {
+    return this.#topicIds.get(name);
+  }
+
   has(name: string, topicId: string): boolean {
     return this.#topicIds.get(name) === topicId;
   }
