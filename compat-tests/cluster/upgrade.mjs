@@ -53,6 +53,8 @@ export async function upgrade(run, { newer, active, isShort }) {
 
 /**
  * Repeatedly restarts the active controller, until a node of each of the given kinds has been the active controller.
+ * After a graceful shutdown, the voter with the lowest ID wins if the logs are equally long (`LeaderState` in Apache
+ * Kafka), so two nodes can take turns forever. From the third restart on, the node is therefore killed.
  */
 async function untilActive(run, kinds, check) {
   const { cluster, step, ask } = run;
@@ -60,9 +62,10 @@ async function untilActive(run, kinds, check) {
     const node = await activeNode(run);
     if (kinds.delete(node.kind)) await check(node);
     if (kinds.size === 0) return;
-    await step(`the active controller, ${nameOf(node)}, is restarted`, async () => {
+    const isGraceful = time <= 2;
+    await step(`the active controller, ${nameOf(node)}, is ${isGraceful ? 'restarted' : 'killed'}`, async () => {
       assert.ok(time <= 20, `${[...kinds]} never won`);
-      await node.stop();
+      await (isGraceful ? node.stop() : node.kill());
       await ask(`resume ${cluster.nodes.length - 1}`);
       await node.start();
       await ask(`settle ${cluster.nodes.length}`);
