@@ -49,7 +49,8 @@ const scenarios = {
       ['samsa', 'kafka'],
     ]) {
       const [, active] = newer;
-      const nodes = [old, 'kafka', 'samsa', `${old}:broker`];
+      // Samsa has the lowest ID, and so wins after a graceful shutdown. After a kill, Apache Kafka usually wins.
+      const nodes = ['samsa', old, 'kafka', `${old}:broker`];
       await withCluster(`4.3 to 4.4, led by ${active}`, nodes, (run) => upgrade(run, { newer, active }), how);
     }
   },
