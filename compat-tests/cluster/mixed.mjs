@@ -6,12 +6,12 @@
  *   --kafka          every node is Apache Kafka, to validate the scenarios
  *   --short          brokers without transactions or the second reassignment; one upgrade of three nodes
  *   --static         a static quorum (controller.quorum.voters)
- *   --logs DIR       copies the nodes' logs there
+ *   --logs DIR       copies the logs of the nodes and the client there
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
@@ -96,6 +96,7 @@ try {
 async function withCluster(title, descriptions, work, { mayMislead = false, ...how } = {}) {
   const settings = descriptions.length < 3 ? fewBrokers : [];
   const cluster = new Cluster({ tools, settings, hasStaticVoters: options.static, ...how });
+  const clientLog = join(cluster.folder, 'client.log');
   let writer;
   const run = {
     ...{ cluster, tools, tool },
@@ -105,7 +106,6 @@ async function withCluster(title, descriptions, work, { mayMislead = false, ...h
   try {
     await run.step('the nodes form a cluster', () => cluster.start(...descriptions.map(ofKind)));
     tools.connect({ address: cluster.address, settles() {} });
-    const clientLog = join(cluster.folder, 'client.log');
     const logging = [
       `-Dlog4j2.configurationFile=${folder('cluster', 'client.log4j2.properties')}`,
       `-DclientLog=${clientLog}`,
@@ -137,6 +137,7 @@ async function withCluster(title, descriptions, work, { mayMislead = false, ...h
     if (options.logs !== undefined) {
       mkdirSync(options.logs, { recursive: true });
       for (const { id, logFile } of cluster.nodes) copyFileSync(logFile, join(options.logs, `${title} ${id}.log`));
+      if (existsSync(clientLog)) copyFileSync(clientLog, join(options.logs, `${title} client.log`));
     }
     writer?.kill();
     await cluster.end();
