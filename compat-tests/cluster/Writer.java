@@ -294,6 +294,7 @@ public final class Writer {
         private void read() {
             Map<String, Object> all = new HashMap<>(settings);
             all.putAll(Map.of("group.id", load.topic, "auto.offset.reset", "earliest"));
+            if (System.getProperty("consumerIdleMs") != null) all.put("connections.max.idle.ms", System.getProperty("consumerIdleMs"));
             try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
                 consumer.subscribe(List.of(load.topic));
                 while (!isOver) for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) take(record);

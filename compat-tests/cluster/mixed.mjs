@@ -110,7 +110,9 @@ async function withCluster(title, descriptions, work, { mayMislead = false, ...h
       `-Dlog4j2.configurationFile=${folder('cluster', 'client.log4j2.properties')}`,
       `-DclientLog=${clientLog}`,
     ];
-    writer = startJavaService(clusterClassPath(), 'Writer', logging, [cluster.address]);
+    // A misled consumer that has not joined yet waits until its coordinator connection is idle (see FINDINGS.md).
+    const idle = mayMislead ? ['-DconsumerIdleMs=30000'] : [];
+    writer = startJavaService(clusterClassPath(), 'Writer', [...logging, ...idle], [cluster.address]);
     await run.step('a producer writes and a consumer group reads', async () => {
       await writer.ask(`create load 4 ${cluster.nodes.length}`);
       await writer.ask(`write load ${everyMs}`);
