@@ -29,7 +29,7 @@ const MANIFEST = `${DIRECTORY}/.samsa-manifest`;
 /** Blocking this stalls the flush that follows a roll. */
 const INDEX_WRITE = /^write .*\.index$/;
 
-/** A disk on which operations can be blocked. Those that are blocked at a crash never finish. */
+/** An in-memory file system that can block I/O. An operation that is still blocked at a crash never completes. */
 function newDisk(seed = 1) {
   let blocked: { readonly pattern: RegExp; readonly until: Promise<void> } | undefined;
   const fs = new MemoryFileSystem({
