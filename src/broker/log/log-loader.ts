@@ -574,7 +574,7 @@ class LogLoader {
   async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
     const { clock, config, wasCleanlyClosed } = this.#options;
     // Only a clean shutdown records where the log ended. After a crash, a truncation may explain any gap.
-    const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0 && !this.#mayHaveGaps;
+    const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0;
     const recovery = new SegmentRecovery(segment, {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,

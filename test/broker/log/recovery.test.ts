@@ -397,10 +397,11 @@ describe('the base offset of the last batch, which has no checksum,', () => {
   });
 
   it.each([
-    ['starts a leader epoch', 0, 1],
-    ['is in a segment with an earlier gap', 5, 0],
-  ])('is detected as too high after a graceful shutdown if the batch %s', async (_, baseOffset, epoch) => {
-    const { log, fs, reopen } = await openLog();
+    ['starts a leader epoch', 0, 1, {}],
+    ['is in a segment with an earlier gap', 5, 0, {}],
+    ['is in a compacted log', 5, 0, { cleanupPolicy: new Set(['compact'] as const) }],
+  ])('is detected as too high after a graceful shutdown if the batch %s', async (_, baseOffset, epoch, config) => {
+    const { log, fs, reopen } = await openLog(config);
     await log.appendAsFollower(batch(['a'], { baseOffset }));
     await append(log, batch(['b']));
     const position = log.sizeInBytes;

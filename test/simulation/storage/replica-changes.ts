@@ -164,8 +164,8 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
   const next = names[names.indexOf(name) + 1];
   const segmentEnd = next === undefined ? model.end : Number.parseInt(next, 10);
   const isLast = next === undefined && start + sizeInBytes === ends.at(-1);
-  // Only the flushed offset of a graceful shutdown can contradict the last batch's offset, in a log without gaps.
-  const mayShift = !isLast || (isGraceful && !model.wasCompacted);
+  // Only the flushed offset of a graceful shutdown can contradict the last batch's offset.
+  const mayShift = !isLast || isGraceful;
   const damage = world.pick(['lose', 'shorten', 'payload', 'length', ...(mayShift ? ['offset'] : [])])!;
   world.tell(`damage ${path} at offset ${from}: ${damage}`);
   if (damage === 'lose') await disk.remove(path);
