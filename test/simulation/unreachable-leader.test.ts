@@ -50,7 +50,7 @@ async function clusterWith(settings: Record<string, string>, assignments: number
     world.network.reset(`node${from}`, `node${to}`);
     return () => spy.mockRestore();
   };
-  return { world, partitions, leaders, epochs, produce, block };
+  return { world, client, partitions, leaders, epochs, produce, block };
 }
 
 it('an in-sync replica replaces a leader that is cut off from its followers', async () => {
@@ -64,6 +64,23 @@ it('an in-sync replica replaces a leader that is cut off from its followers', as
   expect(epochs()).toEqual([1, 0, 0]);
   world.network.heal();
   await world.until('the preferred replica leads again', () => leaders()[0] === 1, 2 * SOON_MS);
+});
+
+it('a deposed leader that is cut off from the controller does not make consumers reset their offsets', async () => {
+  const { world, client, leaders, produce } = await cluster([1, 2, 3]);
+  const oldLeader = await world.finish(client.broker(1));
+  const fetchError = async () => {
+    const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 1, partitionMaxBytes: 1000 }] }];
+    const response = oldLeader.send(api.fetch, { maxWaitMs: 0, minBytes: 1, topics }, { maxVersion: 12 });
+    return (await world.finish(response)).responses[0]!.partitions[0]!.errorCode;
+  };
+  await world.run(SOON_MS);
+  expect(await fetchError()).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
+  world.network.cut('node1', 'node4');
+  await world.until('another broker leads', () => leaders()[0] !== 1, FAILOVER_MS);
+  await world.run(100);
+  expect(await produce('first')).toMatchObject({ errorCode: ErrorCode.NONE, baseOffset: 0 });
+  expect(await fetchError()).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
 it('a broker that can fetch from other brokers but cannot accept connections regains leadership only once it accepts connections again', async () => {

@@ -30,6 +30,8 @@ export interface BrokerLifecycleOptions {
   };
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
+  /** `broker.session.timeout.ms`. */
+  readonly sessionTimeoutMs: number;
   /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
   /** Whether a log directory is cordoned, meaning that no new replicas may be placed in it. */
@@ -74,6 +76,7 @@ export class BrokerLifecycle {
   /** Only one heartbeat is sent at a time, so that the controller receives them in order. */
   readonly #heartbeats = new Mutex();
   #timer: Timer | undefined;
+  #sessionEndMs = Number.NEGATIVE_INFINITY;
   #isOver = false;
 
   constructor(options: BrokerLifecycleOptions) {
@@ -84,6 +87,11 @@ export class BrokerLifecycle {
   /** The broker epoch, or −1 before registration. */
   get epoch(): number {
     return this.#epoch;
+  }
+
+  /** Whether the controller may have fenced this broker, and so given its partitions to other leaders. */
+  get mayBeFenced(): boolean {
+    return this.#options.clock.monotonic() >= this.#sessionEndMs;
   }
 
   /**
@@ -282,12 +290,13 @@ export class BrokerLifecycle {
   }
 
   async #send(): Promise<HeartbeatResult> {
-    const { metadata, controller } = this.#options;
+    const { metadata, controller, clock, sessionTimeoutMs } = this.#options;
     const { offset, features } = metadata.appliedImage();
     const knowsCordons = (features.get(METADATA_VERSION) ?? 0) >= MetadataVersion.CORDONED_DIRECTORIES;
     this.#timer?.cancel();
+    const sentMs = clock.monotonic();
     try {
-      return await controller.brokerHeartbeat({
+      const response = await controller.brokerHeartbeat({
         brokerId: metadata.nodeId,
         brokerEpoch: this.#epoch,
         currentMetadataOffset: offset,
@@ -298,6 +307,8 @@ export class BrokerLifecycle {
         unreachableBrokers: this.unreachableBrokers(),
         logEnds: this.#logEnds?.(),
       });
+      if (!response.isFenced) this.#sessionEndMs = sentMs + sessionTimeoutMs;
+      return response;
     } finally {
       this.#beatLater();
     }

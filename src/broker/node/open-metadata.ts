@@ -130,6 +130,7 @@ export function brokerLife(
     random,
     controller: channel,
     heartbeatIntervalMs: config.brokerHeartbeatIntervalMs,
+    sessionTimeoutMs: config.brokerSessionTimeoutMs,
     registrationTimeoutMs: config.initialBrokerRegistrationTimeoutMs,
     isCordoned: (logDir) => view.isCordoned(logDir),
     logger: loggers.named('samsa.broker'),

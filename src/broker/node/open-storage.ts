@@ -77,6 +77,7 @@ export async function openStorage(
   const replicas = new ReplicaManager({
     localBrokerId: config.nodeId,
     brokerEpoch: () => life.epoch,
+    mayBeFenced: () => life.mayBeFenced,
     image: () => metadata.image(),
     uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
     alterPartitions: (request) => channel.alterPartitions(request),

@@ -41,6 +41,8 @@ export interface LeaderPorts {
   readonly logger: Logger;
   /** Returns the broker registrations from the latest cluster metadata. */
   readonly brokers: () => ReadonlyMap<number, BrokerRegistration>;
+  /** See `BrokerLifecycle.mayBeFenced`. */
+  readonly mayBeFenced: () => boolean;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
   /**
@@ -193,6 +195,11 @@ export class Leader {
 
   *inSyncFollowers(): Generator<FollowerProgress> {
     for (const follower of this.#followers) if (this.isInSync(follower.brokerId)) yield follower;
+  }
+
+  /** Whether another replica may have become the leader without this broker's knowledge. */
+  get mayBeDeposed(): boolean {
+    return this.#followers.length > 0 && this.#ports.mayBeFenced();
   }
 
   /** Whether the next leader could be an Apache Kafka broker. */

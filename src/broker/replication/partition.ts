@@ -338,11 +338,12 @@ export class Partition {
   /**
    * Like `checkLeader`, but also succeeds on a follower whose log extends to `fetchOffset`. For an offset beyond the
    * follower's log end, it throws NOT_LEADER_OR_FOLLOWER rather than OFFSET_OUT_OF_RANGE, which would make a consumer
-   * with stale metadata reset its position.
+   * with stale metadata reset its position. So does a leader that may have been deposed.
    */
   checkReplica(currentLeaderEpoch: number, fetchOffset: number): void {
     this.#checkEpoch(currentLeaderEpoch);
-    if (!this.isServing || (!this.isLeader && fetchOffset > this.log.logEndOffset)) throw this.#notLeader();
+    if (!this.isServing) throw this.#notLeader();
+    if (fetchOffset > this.log.logEndOffset && (!this.isLeader || this.leader.mayBeDeposed)) throw this.#notLeader();
   }
 
   #checkEpoch(currentLeaderEpoch: number): void {

@@ -33,6 +33,7 @@ export interface ReplicaManagerOptions {
    * Returns the leader epoch of a partition's last unclean election, if one is known. See `MetadataNode.uncleanEpoch`.
    */
   readonly uncleanEpoch?: (topicId: string, partition: number) => number | undefined;
+  readonly mayBeFenced: LeaderPorts['mayBeFenced'];
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
   /** The quotas for throttled replicas. See `ReplicationThrottle`. */
@@ -117,6 +118,7 @@ export class ReplicaManager {
       clock,
       logger,
       brokers: () => image().brokers,
+      mayBeFenced: options.mayBeFenced,
       maxLagMs,
       alterIsr,
       isrCounts: this.isrCounts,

@@ -60,7 +60,7 @@ export async function startNode(options: MetadataNodeOptions): Promise<MetadataN
 export async function startLife(metadata: MetadataNode, options: MetadataNodeOptions): Promise<BrokerLifecycle> {
   const { clock, random, logger, logDirs } = options;
   const { controller } = metadata;
-  const times = { heartbeatIntervalMs: 2000, registrationTimeoutMs: 60_000 };
+  const times = { heartbeatIntervalMs: 2000, sessionTimeoutMs: 9000, registrationTimeoutMs: 60_000 };
   const life = new BrokerLifecycle({ metadata, controller, isCordoned: () => false, ...times, clock, random, logger });
   await life.register({ endpoints, rack: null, logDirs });
   await life.unfence();

@@ -36,6 +36,7 @@ async function bench(config: Partial<LogConfig> = {}) {
   const proposals: IsrChange[] = [];
   const ports = {
     ...{ localBrokerId: BROKER, clock, logger: silentLogger, brokers: () => brokers, maxLagMs: 30_000 },
+    mayBeFenced: () => false,
     isrCounts: { shrinks: 0, expands: 0, refused: 0 },
     totalTraffic: new Traffic(),
     alterIsr: (change: IsrChange) => {

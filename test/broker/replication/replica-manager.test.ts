@@ -65,6 +65,7 @@ async function start(image: MetadataImage, fs = new MemoryFileSystem()) {
     clock,
     logger: linesLogger(lines),
     image: () => image,
+    mayBeFenced: () => false,
     maxLagMs: MAX_LAG_MS,
     throttle: { windows: 11, windowMs: 1000, bytesPerSecond: () => Number.POSITIVE_INFINITY },
     alterPartitions: vi.fn(),

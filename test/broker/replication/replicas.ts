@@ -113,6 +113,7 @@ export class Replicas {
       brokers: () => this.brokers,
       isrCounts: { shrinks: 0, expands: 0, refused: 0 },
       totalTraffic: new Traffic(),
+      mayBeFenced: () => false,
       maxLagMs: MAX_LAG_MS,
       alterIsr: (change: IsrChange) =>
         new Promise<AlteredIsr>((resolve, reject) => this.proposals.push({ change, resolve, reject })),
