@@ -88,7 +88,8 @@ const oneNode = {
     await site.expect('empty');
   },
   async 'a partition directory is removed under the running broker'(site) {
-    site.shell('rm -r "$LOG"');
+    // `rm` fails if the broker adds an index or a snapshot at that moment.
+    site.shell('until rm -rf "$LOG"; do :; done');
     await site.write();
     if (site.kind === 'samsa') await site.expect('offline');
     await site.whileStopped(() => {});
@@ -162,7 +163,8 @@ const oneNode = {
     // The user may read everything, because the checkout can be in root's home directory.
     site.node.prefix = ['setpriv', ...user, '--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'];
     site.shell(`chmod 755 ${site.scratch('.')}`);
-    await stopped('chown -R 65534 .; chown -R 0 "$LOG"', 'down')(site);
+    // Earlier drills have left symbolic links.
+    await stopped('chown -RL 65534 .; chown -R 0 "$LOG"', 'down')(site);
     if (site.kind === 'samsa') assert.match(site.node.log, /chown -R 65534/);
     await stopped('chown -R 65534 .')(site);
     site.node.prefix = [];
