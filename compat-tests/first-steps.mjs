@@ -87,7 +87,9 @@ async function follow(page, clone, printed) {
   // The README's first code block also contains `npm test`. It is skipped here, because CI runs it anyway.
   const [, , start] = blocks.shift();
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
-  if (start.replaceAll(/ +#.*/g, '') !== expected) throw new Error(`the first block is ${start}`);
+  // Where a page starts the published package, `npm start` runs this commit instead.
+  if (![expected, 'npx samsa-kafka start\n'].includes(start.replaceAll(/ +#.*/g, '')))
+    throw new Error(`the first block is ${start}`);
   // Start the broker in its own process group, so that it can be killed together with all of its child processes.
   const broker = spawn('npm', ['start', '--', '--port', String(port)], {
     cwd: clone,

@@ -17,7 +17,7 @@ const refusal = (words: string) => ({ status: 1, stderr: expect.stringContaining
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'samsa-version-'));
   const filter = (path: string): boolean => !['node_modules', 'adr', 'src', 'target'].includes(basename(path));
-  for (const path of ['README.md', 'docs', 'deploy/chart', 'integrations/jvm']) {
+  for (const path of ['README.md', 'SECURITY.md', 'docs', 'deploy/chart', 'integrations']) {
     cpSync(join(root, path), join(cwd, path), { recursive: true, filter });
   }
   writeFileSync(join(cwd, 'package.json'), '{ "version": "7.8.9" }');
@@ -43,8 +43,8 @@ test('the check refuses another tag, another repository, and a changelog without
 
 test.skipIf('repository' in packageJson)('the first release replaces the build steps with install commands', () => {
   const quickStarts = ['node', 'python', 'java', 'docker'].map((name) => `docs/quick-start-${name}.md`);
-  for (const page of ['README.md', ...quickStarts]) {
-    expect(read(page), page).not.toMatch(/not published|npm pack |npm run release|docker build/);
+  for (const page of ['README.md', 'docs/quick-start.md', 'docs/kubernetes.md', ...quickStarts]) {
+    expect(read(page), page).not.toMatch(/not published|npm pack |npm run release|docker build|the clone/);
   }
   expect(read('deploy/chart/values.yaml')).toContain('repository: ghcr.io/gregor/samsa\n');
 });

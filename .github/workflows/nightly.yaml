@@ -33,7 +33,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: docker build -t samsa:nightly -f deploy/Dockerfile .
       - run: kind create cluster --wait 5m && kind load docker-image samsa:nightly
-      - run: helm install samsa deploy/chart --set image.tag=nightly --wait --timeout 10m
+      - run: helm install samsa deploy/chart --set image.repository=samsa,image.tag=nightly --wait --timeout 10m
       - run: kubectl exec samsa-0 -- samsa topic create orders
       - run: echo tea | kubectl exec -i samsa-0 -- samsa produce orders
       - run: kubectl rollout restart statefulset samsa && kubectl rollout status statefulset samsa --timeout 10m

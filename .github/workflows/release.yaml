@@ -96,6 +96,8 @@ jobs:
       # Signed provenance: which commit and workflow built each file. Users check it with `gh attestation verify`.
       - uses: actions/attest-build-provenance@v3
         with: { subject-checksums: release/SHA256SUMS }
-      - run: awk '/^## /{ sections++; next } sections == 1' CHANGELOG.md > notes.md
+      - run: |
+          awk '/^## /{ sections++; next } sections == 1' CHANGELOG.md |
+            sed "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" > notes.md
       - run: gh release create "$GITHUB_REF_NAME" --draft --notes-file notes.md release/*
         env: { GH_TOKEN: '${{ github.token }}' }

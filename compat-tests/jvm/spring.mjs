@@ -120,7 +120,8 @@ for (const victim of ['the Surefire fork', 'Maven']) {
   });
 }
 
-const withoutJar = (pom) => pom.replace(/<dependency>\s*<groupId>dev\.samsa<.*?<\/dependency>/s, '');
+const withoutJar = (pom) =>
+  pom.replace(/<dependency>\s*<groupId>[^<]*<\/groupId>\s*<artifactId>samsa-junit<.*?<\/dependency>/s, '');
 
 function switchToEmbeddedKafka(tests) {
   for (const name of readdirSync(tests)) {

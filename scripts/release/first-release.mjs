@@ -6,6 +6,7 @@
 /** The sentence that says that Samsa is not published. */
 export const UNPUBLISHED = /(?<=^|\. )[^.\n]*not published yet.*?[.:](?=\s)/m;
 const INSTALL_SECTION = /(?<=^## Install\n\n).*?(?=\n\n## )/ms;
+const START = 'npx samsa-kafka start';
 
 const shell = (...lines) => ['```sh', ...lines, '```'].join('\n');
 
@@ -15,6 +16,8 @@ export function firstReleaseEdits(repository) {
   const [account, name] = repository.split('/');
   const owner = account.toLowerCase();
   const image = `ghcr.io/${owner}/samsa`;
+  const chart = `oci://ghcr.io/${owner}/charts/samsa`;
+  const site = `https://${owner}.github.io/${name}/`;
   const pull = [`docker pull ${image}`, `docker tag ${image} samsa`];
   const withGroupId = [
     ...['integrations/jvm/pom.xml', 'integrations/jvm/README.md'],
@@ -25,11 +28,37 @@ export function firstReleaseEdits(repository) {
     ['deploy/chart/alerts.yaml', /(?<=runbook_url: )docs\//g, `${url}/blob/main/docs/`],
     // Maven Central grants this namespace to a GitHub account, whereas `dev.samsa` needs the domain samsa.dev.
     ...withGroupId.map((path) => [path, /(?<=<groupId>)dev\.samsa/g, `io.github.${owner}`]),
+    ['SECURITY.md', /OWNER\/samsa/, repository],
+    [
+      'integrations/python/pyproject.toml',
+      /^(?=keywords)/m,
+      `urls = { Documentation = "${site}", Source = "${url}" }\n`,
+    ],
     [
       'README.md',
-      UNPUBLISHED,
-      `Run \`npx samsa-kafka\` to start a broker, and read the [documentation](https://${owner}.github.io/${name}/). Or start in a clone, with Node 20.19 or later.`,
+      /^The packages are not published.*?^```$/ms,
+      `With Node 20.19 or later, run:
+
+${shell(`${START}   # a broker on localhost:9092, with a web console on http://localhost:8082`)}
+
+Then read the [documentation](${site}). In a clone, \`npm start\` runs the broker and \`npm test\` runs its tests.`,
     ],
+    [
+      'README.md',
+      /Save it in the clone, and run it/,
+      'Add Samsa with `npm install --save-dev samsa-kafka`, and run the test',
+    ],
+    ['README.md', /(?<=While )`npm start`/, 'the broker'],
+    ['docs/quick-start.md', /In a clone of the repository/, 'In a new directory'],
+    ['docs/quick-start.md', /npm start(?: --(?= ))?/g, START],
+    ['docs/quick-start.md', /, also in the clone/, ''],
+    [
+      'docs/quick-start.md',
+      /Save this kafkajs example in the clone/,
+      'Run `npm install kafkajs`, and save this example',
+    ],
+    ['docs/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
+    ['docs/testcontainers.md', /build(?= the image)/, 'pull'],
     [
       'docs/installing.md',
       UNPUBLISHED,
@@ -40,7 +69,7 @@ export function firstReleaseEdits(repository) {
 | A broker in Python tests | \`pip install samsa-kafka\` |
 | A broker in JUnit tests | \`io.github.${owner}:samsa-junit\` from Maven Central |
 | The image | \`${pull.join(' && ')}\` |
-| The Helm chart | \`helm install samsa oci://ghcr.io/${owner}/charts/samsa\` |
+| The Helm chart | \`helm install samsa ${chart}\` |
 
 You can also start from the source.`,
     ],
@@ -75,6 +104,9 @@ ${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`,
       `Pull the image, give it the short name that these guides use, and run it:\n\n\`\`\`sh\n${pull.join('\n')}`,
     ],
     ['docs/kubernetes.md', /^docker build .*\n| --set image\.repository=REGISTRY\/samsa/gm, ''],
+    ['docs/kubernetes.md', /\. From a \[clone\].*/, ':'],
+    ['docs/kubernetes.md', /(?<=^helm install samsa )deploy\/chart/gm, chart],
+    ['docs/kubernetes.md', /(?<=^helm upgrade samsa )deploy\/chart/gm, `${chart} --version INSTALLED_VERSION`],
     ['docs/recipes.md', /PATH\/samsa-kafka-\S+\.tgz/g, 'samsa-kafka'],
     ['docs/recipes/github-actions.yaml', /# Where you have pushed.*\n.*/, `image: ${image}:latest`],
   ];
