@@ -17,7 +17,7 @@ export function installDebian() {
     rmSync(ROOT, { recursive: true, force: true });
     mkdirSync(ROOT, { recursive: true });
     run('debootstrap', ['--variant=minbase', '--include=systemd,sudo,prometheus', 'bookworm', ROOT]);
-    run('systemctl', ['--root', ROOT, 'mask', 'prometheus.service', 'getty.target']);
+    run('chroot', [ROOT, 'systemctl', 'mask', 'prometheus.service', 'getty.target']);
   });
 }
 
