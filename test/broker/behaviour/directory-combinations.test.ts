@@ -219,7 +219,8 @@ describe('starting with different disks as log directories', () => {
     const back = (['metadata', 'data'] as const).map((name) => left[names.indexOf(name)] ?? disks.get(name)!);
     const right = await machineWith(new Map(back.map((disk, index) => [PLACES[index]!, disk])));
     const restarted = await startOn(right, { 'log.dirs': PLACES.slice(0, 2).join() });
-    expect(await served(restarted)).toEqual(expected);
+    // A partition that was reported as lost gets a leader once the controller has learned its directory again.
+    await eventually(async () => expect(await served(restarted)).toEqual(expected));
     await restarted.stop();
   }
 });
