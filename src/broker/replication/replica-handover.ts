@@ -6,7 +6,7 @@ import type { LogManager } from '../log/directories/log-manager.ts';
 import type { Log } from '../log/log.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
-import { DirectoryId, type MetadataImage } from '../metadata/image/image.ts';
+import { DirectoryId, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
 
 /**
  * How often the broker checks whether to take replicas offline or bring them back online. These checks start the first
@@ -112,7 +112,8 @@ function changedAssignments(
     if (registration === undefined || assigned === undefined || own === undefined) continue;
     const hasFailedAlone = isOffline && online.includes(own);
     const leadsWithHole = registration.leader === nodeId && holeFrom !== undefined;
-    const isUnfit = hasFailedAlone || diskSpace?.isFull === true || leadsWithHole || isOutdone(log);
+    const isTooFull = diskSpace?.isFull === true && !isNeededToCommit(log, registration, nodeId);
+    const isUnfit = hasFailedAlone || isTooFull || leadsWithHole || isOutdone(log);
     const isElsewhere = registration.isr.some((replica) => replica !== nodeId);
     const directoryId = isUnfit && isElsewhere ? DirectoryId.LOST : own;
     if (assigned !== directoryId && (isUnfit || assigned === DirectoryId.LOST)) {
@@ -120,6 +121,17 @@ function changedAssignments(
     }
   }
   return assignments;
+}
+
+/**
+ * Whether this replica's last records can be committed only if it is in the ISR. Retention deletes only committed
+ * segments, so if the disks of all replicas are full, none of them could free space otherwise.
+ */
+function isNeededToCommit(log: Log, { isr, replicas }: PartitionRegistration, nodeId: number): boolean {
+  const others = isr.filter((replica) => replica !== nodeId);
+  return (
+    others.length < Math.min(log.config.minInsyncReplicas, replicas.length) && log.highWatermark < log.logEndOffset
+  );
 }
 
 /**

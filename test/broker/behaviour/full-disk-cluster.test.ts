@@ -99,3 +99,32 @@ it.each([
   await world.until('all disks have space', () => isHealthy() && world.registration.isr.length === 3, 5 * SOON_MS);
   await world.produce('again');
 });
+
+it('a full follower rejoins the ISR to commit its last records, so that retention can free its only segment', async () => {
+  const world = await ObservedCluster.start([2, 3, 4], { 'min.insync.replicas': '3' }, 5 * MIB);
+  const configure = (name: string, value: string) => {
+    const configs = [{ name, configOperation: AlterConfigOp.SET, value }];
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: 'orders', configs }];
+    return world.finish(world.client.any().then((link) => link.send(api.incrementalAlterConfigs, { resources })));
+  };
+  const [, , follower, spare] = world.machines;
+  // Without the third replica nothing is committed, like the records that are in flight when all disks fill up.
+  spare!.kill();
+  await world.untilIsr(2);
+  await world.finish(follower!.disk.writeFile('/other', Buffer.alloc(MIB)));
+  await world.run(2000);
+  const isFull = (id: number) => world.node(id).broker.problems().join().includes('nearly full');
+  for (let tries = 0; !isFull(2); tries++) {
+    expect(tries).toBeLessThan(200);
+    await world.produceWith(1, 'x'.repeat(100_000)).catch(() => world.run(1000));
+  }
+  await world.run(SOON_MS);
+  const { logEndOffset } = world.log(2);
+  expect([isFull(3), world.log(3).highWatermark]).toEqual([true, 0]);
+  await configure('min.insync.replicas', '2');
+  await configure('retention.ms', '1000');
+  await world.until('both disks have space', () => !isFull(2) && !isFull(3), 10 * SOON_MS);
+  await world.untilIsr(2);
+  expect(world.log(3).logEndOffset).toBe(logEndOffset);
+  await world.produce('again');
+});
