@@ -88,8 +88,10 @@ const oneNode = {
     await site.expect('empty');
   },
   async 'a partition directory is removed under the running broker'(site) {
-    // `rm` fails if the broker adds an index or a snapshot at that moment.
-    site.shell('until rm -rf "$LOG"; do :; done');
+    // Wait until the last roll is complete. A roll that fails takes the whole log directory offline, as in Apache Kafka.
+    const listsSealedSegments = () => /\[2000,[1-9]/.test(site.shell('cat "$LOG"/.samsa-manifest'));
+    if (site.kind === 'samsa') await site.eventually(async () => assert.ok(listsSealedSegments()));
+    site.shell('rm -r "$LOG"');
     await site.write();
     if (site.kind === 'samsa') await site.expect('offline');
     await site.whileStopped(() => {});
