@@ -77,10 +77,14 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
 
   const found = new Map<string, Acknowledged>();
   const reader = new PartitionReader(world.newClient());
+  // A broker reports lost records as a read error. Naming an acknowledged record among them says more.
+  const readErrors: unknown[] = [];
   for (let partition = 0; partition < PARTITIONS; partition++) {
     reader.assign([{ topic: TOPIC, partition, offset: 0 }]);
     for (let isAtEnd = false; !isAtEnd; ) {
-      for (const { messages, nextOffset, endOffset } of await world.finish(reader.poll())) {
+      const polled = await world.finish(reader.poll().catch((error) => void readErrors.push(error)));
+      if (polled === undefined) break;
+      for (const { messages, nextOffset, endOffset } of polled) {
         for (const { value, offset } of messages) check(found, String(value), { partition, offset });
         isAtEnd = nextOffset >= endOffset;
       }
@@ -90,8 +94,9 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
     const at = found.get(value);
     if (at?.offset === offset && at.partition === partition) continue;
     const where = at === undefined ? 'is gone' : `is at ${at.partition}:${at.offset}`;
-    throw new Violation(`${value} was acknowledged at ${partition}:${offset}, and ${where}`);
+    throw new Violation(`${value} was acknowledged at ${partition}:${offset}, and ${where}`, { cause: readErrors[0] });
   }
+  if (readErrors.length > 0) throw readErrors[0];
   return { digest: world.digest, acknowledged: acknowledged.size, unsettled, story: world.story };
 }
 

@@ -36,7 +36,11 @@ const SETTINGS = {
  */
 export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly killed: Disk }> {
   const fs = await machineWith(new Map([[PLACE, new Map()]]));
-  const broker = await startOn(fs, { ...SETTINGS, 'log.cleaner.backoff.ms': '20' });
+  const broker = await startOn(fs, {
+    ...SETTINGS,
+    'log.cleaner.backoff.ms': '20',
+    'replica.high.watermark.checkpoint.interval.ms': '100',
+  });
   const client = broker.localClient();
   await client.createTopics([
     { name: 'orders', numPartitions: 2, configs: SMALL_SEGMENTS },
@@ -73,6 +77,8 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
   ]);
   const checkpoint = () => String(fs.startup.readFile(`${PLACE}/cleaner-offset-checkpoint`) ?? '');
   await eventually(() => expect(checkpoint()).toMatch(/^customers 0 [1-9]/m));
+  // Until a new log is in the inventory, a changed topic ID looks like a topic that was deleted and created again.
+  await eventually(() => expect(String(fs.startup.readFile(`${PLACE}/.samsa-logs`))).toContain('__consumer_offsets-'));
   const killed = diskAt(fs, PLACE);
   await broker.stop();
   return { killed, stopped: diskAt(fs, PLACE) };
