@@ -93,6 +93,8 @@ def steady(address, topic, partitions, *settings):
                 writer.send(partition, numbered(count))
             count += 1
         if count == 5000:
+            # A leader change can lose the first batch, because a log accepts any first sequence number (ADR 0112).
+            writer.flush()
             print("producing", flush=True)
         waiting.join(0.1)
     writer.flush()
