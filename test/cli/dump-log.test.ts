@@ -24,7 +24,7 @@ import type { DumpLogFlags } from '../../src/cli/dump-log/options.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
-import { lacksTarAndCurl } from '../support/platform.ts';
+import { lacksTar } from '../support/platform.ts';
 
 const GOLDEN = fileURLToPath(new URL('../golden/', import.meta.url));
 const LOG = '00000000000000000000.log';
@@ -248,7 +248,7 @@ describe('index validation', () => {
     expect(stderr).toContain(': ok, 3 entries, followed by preallocated zeros');
   });
 
-  test.skipIf(lacksTarAndCurl)(
+  test.skipIf(lacksTar)(
     'accepts the metadata log indexes that Apache Kafka 4.4 leaves preallocated after a clean shutdown',
     async () => {
       const archive = join(GOLDEN, 'data-directory', '4.4.0.tar.gz');

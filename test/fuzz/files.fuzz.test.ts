@@ -16,7 +16,7 @@ import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts'
 import { Broker } from '../../src/broker/node/broker.ts';
 import { type Logger, silentLogger } from '../../src/common/platform/logging/logger.ts';
 import * as api from '../support/apis.ts';
-import { lacksTarAndCurl } from '../support/platform.ts';
+import { lacksTar } from '../support/platform.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
 import { damagedBatch, validBatch } from './batches.ts';
@@ -85,7 +85,7 @@ async function run(directory: string, logged: unknown[], work: (broker: Broker) 
   return undefined;
 }
 
-test.skipIf(lacksTarAndCurl)(
+test.skipIf(lacksTar)(
   'a broker with corrupt files either serves requests or refuses to start with a clear message',
   async () => {
     const home = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));

@@ -7,10 +7,10 @@ export const isWindows = process.platform === 'win32';
 export const isWine = process.env.SAMSA_TEST_WINE === '1';
 
 /**
- * Windows has `tar` and `curl`, but Wine has neither.
+ * Windows has `tar`, but Wine does not.
  * @alias
  */
-export const lacksTarAndCurl = isWine;
+export const lacksTar = isWine;
 
 /** Whether 127.0.0.2 can be bound. On macOS, that needs `sudo ifconfig lo0 alias 127.0.0.2`. */
 export const hasSecondAddress = await new Promise<boolean>((resolve) => {

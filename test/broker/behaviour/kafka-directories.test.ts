@@ -14,7 +14,7 @@ import {
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import type { Isolation } from '../../../src/client/offsets.ts';
 import * as api from '../../support/apis.ts';
-import { lacksTarAndCurl } from '../../support/platform.ts';
+import { lacksTar } from '../../support/platform.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
@@ -74,7 +74,7 @@ async function partitionSeen(client: LocalClient, topic: string, partition: numb
   };
 }
 
-describe.skipIf(lacksTarAndCurl)('a data directory', () => {
+describe.skipIf(lacksTar)('a data directory', () => {
   // The records' hashes are compared separately, by the `data-directory` compatibility suite.
   it.each(['4.3.1', '4.4.0'])(
     'written by Apache Kafka %s keeps its topics, records, groups, users and feature levels',

@@ -10,7 +10,7 @@ import { alterShareOffsets, shareOffsets } from '../../../src/client/share/share
 import { Transactions } from '../../../src/client/transactions/transactions.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import * as api from '../../support/apis.ts';
-import { lacksTarAndCurl } from '../../support/platform.ts';
+import { lacksTar } from '../../support/platform.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const LATEST = -1;
@@ -26,7 +26,7 @@ function unpacked(name: string): string {
   return directory;
 }
 
-test.skipIf(lacksTarAndCurl).each(ARCHIVES)(
+test.skipIf(lacksTar).each(ARCHIVES)(
   'every coordinator works on the data directory %s, before and after a restart',
   async (name) => {
     const settings = {
@@ -69,7 +69,7 @@ test.skipIf(lacksTarAndCurl).each(ARCHIVES)(
   },
 );
 
-test.skipIf(lacksTarAndCurl).each(['3.3-killed', '3.6-stopped'])(
+test.skipIf(lacksTar).each(['3.3-killed', '3.6-stopped'])(
   'starting on the Apache Kafka data directory %s logs no warnings',
   async (name) => {
     const directory = unpacked(name);

@@ -3,12 +3,12 @@
  * the problem.
  */
 import { spawn } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
+const ROOT = join(import.meta.dirname, '../../..');
 const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
 
@@ -20,13 +20,18 @@ function place(): string {
   return path;
 }
 
+/** Node's arguments for running Samsa without root. Both Node and the clone may be in a private home directory. */
+function unprivilegedSamsa(): string[] {
+  if (!isRoot) return [join(ROOT, 'dist/cli/main.js')];
+  const copy = place();
+  for (const name of ['dist', 'package.json']) cpSync(join(ROOT, name), join(copy, name), { recursive: true });
+  const dropRoot = `if (process.getuid() === 0) process.setgroups([]), process.setgid(${NOBODY}), process.setuid(${NOBODY})`;
+  return ['--import', `data:text/javascript,${dropRoot}`, join(copy, 'dist/cli/main.js')];
+}
+
 async function failedStart(directory: string, ...more: string[]): Promise<string> {
-  const args = [MAIN, 'start', '--set', 'listeners=PLAINTEXT://127.0.0.1:0', '--set', `log.dirs=${directory}`, ...more];
-  const child = spawn(process.execPath, args, {
-    stdio: 'pipe',
-    cwd: '/',
-    ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}),
-  });
+  const args = ['start', '--set', 'listeners=PLAINTEXT://127.0.0.1:0', '--set', `log.dirs=${directory}`, ...more];
+  const child = spawn(process.execPath, [...unprivilegedSamsa(), ...args], { stdio: 'pipe', cwd: '/' });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk) => {

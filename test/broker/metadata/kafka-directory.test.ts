@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
 import { parseCheckpoint } from '../../../src/broker/raft/checkpoint.ts';
-import { lacksTarAndCurl } from '../../support/platform.ts';
+import { lacksTar } from '../../support/platform.ts';
 import { golden } from './golden.ts';
 import { TestNode } from './test-node.ts';
 
@@ -104,7 +104,7 @@ describe('an empty directory', () => {
   });
   afterEach(() => test.remove());
 
-  it.skipIf(lacksTarAndCurl)('is formatted with the same checkpoint and properties that Kafka writes', async () => {
+  it.skipIf(lacksTar)('is formatted with the same checkpoint and properties that Kafka writes', async () => {
     await test.start();
     const archive = join(import.meta.dirname, '../../golden/formatted-directories/standalone.tar.gz');
     const kafkas = (path: string): Buffer => execFileSync('tar', ['xzOf', archive, path]);

@@ -1,8 +1,5 @@
-import { execFile } from 'node:child_process';
 import { connect as connectTls } from 'node:tls';
-import { promisify } from 'node:util';
 import { describe, expect, it, test } from 'vitest';
-import { lacksTarAndCurl } from '../../support/platform.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { plaintext, startServer, TestClient } from './support.ts';
 
@@ -53,17 +50,14 @@ describe('a client that speaks another protocol is logged and disconnected', () 
   });
 });
 
-test.skipIf(lacksTarAndCurl)(
-  'an HTTP request to a Kafka listener gets a response that gives the address of the HTTP listener',
-  async () => {
-    const { port } = await startServer(neverAsked);
-    const { stdout } = await promisify(execFile)('curl', ['--silent', '--include', `http://127.0.0.1:${port}/topics`]);
-    expect(stdout).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);
-    expect(stdout).toMatch(
-      /\r\n\r\nThis port speaks Kafka's protocol, not HTTP\. HTTP is on http:\/\/localhost:8082\.\n$/,
-    );
-  },
-);
+test('an HTTP request to a Kafka listener gets a response that gives the address of the HTTP listener', async () => {
+  const { port } = await startServer(neverAsked);
+  const response = await fetch(`http://127.0.0.1:${port}/topics`);
+  expect([response.status, response.statusText]).toEqual([400, 'Bad Request']);
+  expect(await response.text()).toBe(
+    "This port speaks Kafka's protocol, not HTTP. HTTP is on http://localhost:8082.\n",
+  );
+});
 
 test('the warning about clients that use the wrong protocol is logged at most once per minute for each listener and protocol', async () => {
   const clock = new SimulatedClock();
