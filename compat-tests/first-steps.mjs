@@ -88,7 +88,7 @@ async function follow(page, clone, printed) {
   const [, , start] = blocks.shift();
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
   // Where a page starts the published package, `npm start` runs this commit instead.
-  if (![expected, 'npx samsa-kafka start\n'].includes(start.replaceAll(/ +#.*/g, '')))
+  if (![expected, 'npx samsa-kafka\n'].includes(start.replaceAll(/ +#.*/g, '')))
     throw new Error(`the first block is ${start}`);
   // Start the broker in its own process group, so that it can be killed together with all of its child processes.
   const broker = spawn('npm', ['start', '--', '--port', String(port)], {

@@ -6,7 +6,7 @@
 /** The sentence that says that Samsa is not published. */
 export const UNPUBLISHED = /(?<=^|\. )[^.\n]*not published yet.*?[.:](?=\s)/m;
 const INSTALL_SECTION = /(?<=^## Install\n\n).*?(?=\n\n## )/ms;
-const START = 'npx samsa-kafka start';
+const START = 'npx samsa-kafka';
 
 const shell = (...lines) => ['```sh', ...lines, '```'].join('\n');
 
