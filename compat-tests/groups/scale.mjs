@@ -9,6 +9,8 @@ import { startSamsa } from '../support/broker.mjs';
 import { STALL_MS, step, until } from '../support/scenarios.mjs';
 
 const MEMORY_MB = 300;
+/** The limit assumes Node 20's young generation of 48 MB. Node 24 takes up to 192 MB, depending on the machine's memory. */
+const NODE_ARGS = ['--max-semi-space-size=16'];
 
 ensureInstalled();
 await ensureBuilt();
@@ -83,7 +85,7 @@ function usageOf(pid) {
 }
 
 async function runCase(work) {
-  const broker = await startSamsa({ under: '/dev/shm', stopLimitMs: 60_000 });
+  const broker = await startSamsa({ under: '/dev/shm', nodeArgs: NODE_ARGS, stopLimitMs: 60_000 });
   const idleMb = usageOf(broker.pid).mb;
   const admin = await Raw.connect(broker.address, { responseTimeoutMs: 120_000 });
   const members = [];
