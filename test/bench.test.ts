@@ -36,6 +36,11 @@ test.each(['README.md', 'docs/performance.md'])('%s shows the published results'
   expect(document).toBe(withResults(document, published()));
 });
 
+test('the report shows every scenario that was measured', () => {
+  const report = withResults('<!-- bench:results --><!-- /bench -->', published());
+  expect(Object.keys(published().scenarios).filter((name) => !report.includes(name))).toEqual([]);
+});
+
 test.each([
   [80, '| requests/s | 80.0 | 100 |'],
   [120, '| p99 latency, ms | 120 | 100 |'],

@@ -25,6 +25,8 @@ const LABELS = {
   thirdJoinsMs: 'ms after a third member joins',
   thousandJoinMs: 'ms after 1,000 members join',
   restartSeconds: 'seconds to restart',
+  withQuotaPercent: '% of its usual rate, if the other has a quota',
+  withoutQuotaPercent: '% of its usual rate, without quotas',
 };
 
 /** Each scenario's description, followed by the metrics to show. */
@@ -84,6 +86,7 @@ const WORKLOADS = {
   failover: ['The longest pause in writes to three nodes', 'brokerKilledMs', 'controllerKilledMs', 'nodeStoppedMs'],
   'group-settle': ['A consumer group (KIP-848) finishes rebalancing', 'thirdJoinsMs', 'thousandJoinMs'],
   'partitions-10k': ['One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
+  'quota-neighbour': ['One client produces while another floods the broker', 'withQuotaPercent', 'withoutQuotaPercent'],
 };
 
 /** The rows of the README: a label, the scenario, the metric and its unit. */
@@ -119,7 +122,7 @@ function losses({ scenarios }) {
   const rows = measuredWorkloads(scenarios).flatMap(([name, [workload, ...metrics]]) =>
     metrics.flatMap((metric) => {
       const [samsa, kafka] = valuesOf(scenarios[name], metric).map(median);
-      const loses = metric.endsWith('PerSecond') ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
+      const loses = /(PerSecond|Percent)$/.test(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
       return loses ? [[workload, LABELS[metric], number(samsa), number(kafka)]] : [];
     }),
   );
