@@ -74,7 +74,10 @@ export function runIsolated(program, args) {
   for (const directory of ['/run/netns', '/run/containers']) mkdirSync(directory, { recursive: true });
   // The shell stays alive as PID 1 so that it can reap orphaned processes. /run/systemd is hidden so that Podman starts
   // its helper processes itself instead of through systemd.
+  // With older versions of netavark, a new container can change the bridge's MAC address. `arp_notify` tells the other
+  // containers, which otherwise lose DNS until their ARP entries expire (containers/netavark#833).
   const script = `ip link set lo up && for each in /run/netns /run/containers /run/systemd; do [ ! -d $each ] || mount -t tmpfs none $each; done
+    echo 1 > /proc/sys/net/ipv4/conf/all/arp_notify
     "$@"; status=$?; podman rm --all --force --time 0 >/dev/null 2>&1; exit $status`;
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
   const command = [...namespaces, 'bash', '-c', script, 'bash', process.execPath, program, ...args];
