@@ -70,6 +70,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'group describe': ['samsa group describe billing'],
   'group reset': [
     'samsa group reset billing --to earliest',
+    'samsa group reset billing --topic orders:1 --to 10',
     'samsa group reset billing --to 2026-01-31T12:00:00Z --topic orders --dry-run',
   ],
   'group delete': ['samsa group delete billing'],

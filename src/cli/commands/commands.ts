@@ -123,7 +123,7 @@ function addGroupCommands(program: Command, run: Run): void {
       '--to <where>',
       'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m',
     )
-    .option('-t, --topic <topic>', 'only this topic (default: all topics of the group)', collect)
+    .option('-t, --topic <topic>', 'only this topic, or its partitions as in orders:0,2 (default: all)', collect)
     .option('--dry-run', 'only show what would change')
     .action(run((actions) => actions.resetGroup));
   withClientOptions(group.command('delete'))

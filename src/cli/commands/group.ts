@@ -6,11 +6,11 @@ import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
-import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
+import { moveOffsets, parseTopicSelection, planReset } from '../../client/groups/reset-offsets.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/collections/wording.ts';
 import { byText, type Output } from './output.ts';
-import { parseOffset, type Session } from './session.ts';
+import { parseOffset, type Session, UsageError } from './session.ts';
 
 const MAX_FAILING = 5;
 
@@ -140,7 +140,12 @@ export interface ResetFlags {
 }
 
 export async function resetGroup({ cluster, output }: Session, groupId: string, flags: ResetFlags): Promise<void> {
-  const moves = await planReset(cluster, groupId, parseOffset(flags.to), { topics: flags.topic });
+  const selections = flags.topic?.map((text) => {
+    const selection = parseTopicSelection(text);
+    if (selection === undefined) throw new UsageError(`--topic ${text} is not of the form orders or orders:0,2`);
+    return selection;
+  });
+  const moves = await planReset(cluster, groupId, parseOffset(flags.to), selections);
   if (flags.dryRun !== true) await moveOffsets(cluster, groupId, moves);
   output.table(
     moves.map((move) => ({ ...move })),

@@ -12,11 +12,16 @@ export interface OffsetMove extends TopicPartition {
   readonly to: number;
 }
 
-export interface ResetScope {
-  /** The topics whose offsets are reset. Default: all topics for which the group has offsets. */
-  readonly topics?: readonly string[] | undefined;
-  /** Resets only this partition of each topic. */
-  readonly partition?: number | undefined;
+export interface TopicSelection {
+  readonly topic: string;
+  /** Default: all partitions. */
+  readonly partitions?: readonly number[] | undefined;
+}
+
+/** Parses Kafka's `orders` or `orders:0,2`. Returns undefined if the text is neither. */
+export function parseTopicSelection(text: string): TopicSelection | undefined {
+  const [, topic, list] = /^([^:]+)(?::(\d+(?:,\d+)*))?$/.exec(text) ?? [];
+  return topic === undefined ? undefined : { topic, partitions: list?.split(',').map(Number) };
 }
 
 /**
@@ -27,17 +32,18 @@ const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GEN
 /**
  * Computes the offset changes needed to reset a group to `spec`, ordered by topic and partition. Rejects with
  * GROUP_ID_NOT_FOUND if there are no topics to reset.
+ * @param selections default: all topics for which the group has offsets
  */
 export async function planReset(
   cluster: Cluster,
   groupId: string,
   spec: OffsetSpec,
-  { topics: named = [], partition: wanted }: ResetScope = {},
+  selections: readonly TopicSelection[] = [],
 ): Promise<OffsetMove[]> {
   const committed = (await isShareGroup(cluster, groupId))
     ? new Map((await shareOffsets(cluster, groupId)).map((each) => [partitionName(each), each]))
     : await committedOffsets(cluster, groupId, null);
-  const topics = new Set(named.length > 0 ? named : [...committed.values()].map(({ topic }) => topic));
+  const topics = new Set((selections.length > 0 ? selections : [...committed.values()]).map(({ topic }) => topic));
   if (topics.size === 0) {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} has no offsets; specify its topics`);
   }
@@ -45,13 +51,16 @@ export async function planReset(
   for (const topic of [...topics].sort()) {
     const { partitions: all } = await cluster.topic(topic);
     const indexes = all.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
-    if (wanted !== undefined && !indexes.includes(wanted)) {
+    const named = selections.filter((each) => each.topic === topic);
+    const wanted = new Set(named.length === 0 ? indexes : named.flatMap((each) => each.partitions ?? indexes));
+    const unknown = [...wanted].find((partition) => !indexes.includes(partition));
+    if (unknown !== undefined) {
       throw new KafkaError(
         'UNKNOWN_TOPIC_OR_PARTITION',
-        `${topic} has no partition ${wanted}; its partition count is ${all.length}`,
+        `${topic} has no partition ${unknown}; its partition count is ${all.length}`,
       );
     }
-    for (const partition of wanted === undefined ? indexes : [wanted]) partitions.push({ topic, partition });
+    for (const partition of indexes) if (wanted.has(partition)) partitions.push({ topic, partition });
   }
   const offsets = await resolveOffsets(cluster, partitions, spec);
   return partitions.map((each) => {

@@ -49,7 +49,10 @@ export async function redeliver(
 ): Promise<void> {
   await findGroup(cluster, groupId);
   const spec = offset === undefined ? ({ kind: 'earliest' } as const) : ({ kind: 'offset', offset } as const);
-  const moves = await planReset(cluster, groupId, spec, { topics: topic === undefined ? [] : [topic], partition });
+  const topics = topic === undefined ? await planReset(cluster, groupId, spec) : [{ topic }];
+  const partitions = partition === undefined ? undefined : [partition];
+  const selections = topics.map((each) => ({ topic: each.topic, partitions }));
+  const moves = await planReset(cluster, groupId, spec, selections);
   // Only the offsets of an empty group can be reset, so keep its members from rejoining until then.
   const barrier = faults.inject({ group: groupId, barrier: true, optional: true });
   try {

@@ -81,6 +81,18 @@ test('topic list shows sizes, and group list shows lag', async () => {
   expect(await json('group list')).toMatchObject([{ group: 'g', members: 0, lag: 2 }]);
 });
 
+test('group reset moves only the partitions after the colon', async () => {
+  const { samsa, json } = await start();
+  await samsa('topic create t -p 3');
+  for (const partition of [0, 1, 2]) await samsa(`produce t -p ${partition}`, 'a\nb\n');
+  await samsa('group reset g --topic t --to 0');
+  expect((await samsa('group reset g --topic t:1 --to 2')).stderr).toBe('');
+  expect((await json('group describe g'))[0].offsets).toMatchObject([{ offset: 0 }, { offset: 2 }, { offset: 0 }]);
+  expect(await json('group reset g -t t:2,0 -t t:2 --to 1')).toMatchObject([{ partition: 0 }, { partition: 2 }]);
+  expect((await samsa('group reset g --topic t:1,3 --to 0')).stderr).toContain('t has no partition 3');
+  expect(await samsa('group reset g --topic t: --to 0')).toMatchObject({ code: 2 });
+});
+
 test('every command reports a missing topic in the same way', async () => {
   const { samsa, directory } = await start({ 'auto.create.topics.enable': 'false' });
   const stderr =

@@ -102,7 +102,8 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       }
       const { cluster } = context.clientOf(request);
       const group = nameOf(request);
-      const scope = { topics: topic === undefined ? [] : [topic], partition };
+      const scope =
+        topic === undefined ? [] : [{ topic, partitions: partition === undefined ? undefined : [partition] }];
       const offsets = await planReset(cluster, group, specOf(String(to), context.clock.now()), scope);
       if (!preview) await moveOffsets(cluster, group, offsets);
       return { offsets, changed: !preview };
