@@ -1,15 +1,16 @@
 /** The main entry point of the `samsa-kafka` package, which runs a broker inside a Node process. */
-export type { ApplicationFinding, ConnectedClient, TracedRequest, TraceFilter } from '../protocol/diagnostics.ts';
+
 export { type ErrorName, KafkaError } from '../protocol/errors.ts';
+export type { ApplicationFinding, ConnectedClient, TracedRequest, TraceFilter } from '../protocol/samsa/diagnostics.ts';
 // These types are re-exported so that the published type declarations do not have to import all of `samsa-kafka/protocol`.
 export type { Decoded, Encodable, Message as MessageSchema } from '../protocol/schema/table.ts';
 export type { ConfigSources } from './broker/config/load-broker-config.ts';
 export type { TopicMetadata } from './client/cluster.ts';
-export type { ConsumedMessage } from './client/consumed-message.ts';
+export type { ConsumedMessage } from './client/consume/consumed-message.ts';
+export type { Isolation } from './client/consume/offsets.ts';
 export type { Message } from './client/messages.ts';
-export type { Isolation } from './client/offsets.ts';
-export type { ProducedMessage } from './client/produced-message.ts';
-export type { ProduceOptions } from './client/producer.ts';
+export type { ProducedMessage } from './client/produce/produced-message.ts';
+export type { ProduceOptions } from './client/produce/producer.ts';
 export type { Queue } from './client/queue/queue.ts';
 export type { QueueMessage } from './client/queue/queue-message.ts';
 export { Reject } from './client/queue/reject.ts';

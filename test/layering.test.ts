@@ -87,8 +87,8 @@ const folderRules: ImportRules = {
   'broker/share': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
   'broker/scheduler': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
   'broker/handlers': [...withHandlers, 'common/security'],
-  'broker/settings': [...withHandlers, 'common/net'],
-  'broker/ports.ts': [...withMetadata, 'common/metrics', 'broker/settings', 'broker/peers'],
+  'broker/effective-config': [...withHandlers, 'common/net'],
+  'broker/ports.ts': [...withMetadata, 'common/metrics', 'broker/effective-config', 'broker/peers'],
   'broker/peers': clusterClient,
   'broker/dispatch': clusterClient,
   'broker/health': [...withMetadata, 'broker/raft', 'broker/replication', 'broker/tier', 'admin/health'],
@@ -198,13 +198,13 @@ const fetchers = [
   'client/groups/group-consumer.ts',
   'client/groups/time-lag.ts',
   'client/local/local-client.ts',
-  'client/partition-reader.ts',
-  'client/schemas-topic.ts',
+  'client/consume/partition-reader.ts',
+  'client/schemas/schemas-topic.ts',
   'client/share/dead-letters.ts',
   'client/share/retry-backlog.ts',
   'client/share/share-consumer.ts',
-  // Their callers charge what they keep (`services/http/message-memory.ts`).
-  ...['newest-reader.ts', 'topic-reader.ts', 'rest-proxy/v2/consumer-instance.ts'].map(
+  // Their callers charge what they keep (`services/http/messages/message-memory.ts`).
+  ...['consume/newest-reader.ts', 'consume/topic-reader.ts', 'rest-proxy/v2/consumer-instance.ts'].map(
     (file) => `services/http/${file}`,
   ),
   // Runs before the broker is ready.
@@ -226,10 +226,15 @@ const jsonParsers = [
   ...['json-values.ts', 'search/searched-message.ts'].map((file) => `services/http/${file}`),
   'services/schema-registry/formats',
   // Requests, which have limits of their own.
-  ...['json-skeleton.ts', 'request-json.ts'].map((file) => `services/http/${file}`),
+  ...['json/json-skeleton.ts', 'json/request-json.ts'].map((file) => `services/http/${file}`),
   // What brokers, administrators or an identity provider wrote.
-  ...['protocol/broker-reports.ts', 'protocol/diagnostics.ts'],
-  ...['admin/mirror/definition.ts', 'common/platform/logging', 'common/storage/manifest.ts', 'client/oauth-token.ts'],
+  ...['protocol/samsa/broker-reports.ts', 'protocol/samsa/diagnostics.ts'],
+  ...[
+    'admin/mirror/definition.ts',
+    'common/platform/logging',
+    'common/storage/manifest.ts',
+    'client/connection/oauth-token.ts',
+  ],
   ...['balancing/stored-batch.ts', 'diagnostics/trace.ts', 'log/directories'].map((file) => `broker/${file}`),
   ...['mirroring/coordinator.ts', 'raft/quorum-state.ts', 'security/sasl/oauth'].map((file) => `broker/${file}`),
   // Code that runs in the user's own program.
@@ -249,9 +254,9 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
     ['unpackedRecords', 'inlineRecordsFrom'],
     ['client/messages.ts', 'client/share/acquired-records.ts'],
   ],
-  ['src/client/fetch.ts', ['Fetcher'], fetchers],
-  ['src/client/partition-reader.ts', ['PartitionReader'], fetchers],
-  ['src/client/schemas-topic.ts', ['readFrom'], fetchers],
+  ['src/client/consume/fetch.ts', ['Fetcher'], fetchers],
+  ['src/client/consume/partition-reader.ts', ['PartitionReader'], fetchers],
+  ['src/client/schemas/schemas-topic.ts', ['readFrom'], fetchers],
   ['src/client/share/dead-letter-log.ts', ['readAt'], fetchers],
   ['src/common/collections/untrusted-json.ts', ['parseUntrustedJson'], jsonParsers],
   // A client in a broker needs the ports that move decompression off the event loop, which `openClient` supplies.
@@ -273,7 +278,7 @@ const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
   'broker/log': ['segments', 'snapshots'],
   'broker/coordinator/runtime/append-pipeline.ts': ['#deferred'],
   'broker/diagnostics/detectors/schema-ids.ts': ['ids'],
-  'protocol/mirror.ts': ['known'],
+  'protocol/samsa/mirror.ts': ['known'],
   // The keys are constants, have 16 bits, or are this cluster's own leader epochs.
   'broker/handlers/02-list-offsets.ts': ['FIRST_VERSION'],
   'broker/log/appends/verification.ts': ['byEpoch', ''],
@@ -353,8 +358,8 @@ describe('layering', () => {
       import * as codecs from '../../../protocol/records/compression.ts';
       import type { Cluster } from '../../client/cluster.ts';
       import { gunzipSync } from 'node:zlib';
-      export { Fetcher } from '../../client/fetch.ts';
-      const lazy = () => import('../../client/schemas-topic.ts');
+      export { Fetcher } from '../../client/consume/fetch.ts';
+      const lazy = () => import('../../client/schemas/schemas-topic.ts');
       batch.legacyMessages();
       const values = (await client.fetch(wanted)).map(JSON.parse);
     `;

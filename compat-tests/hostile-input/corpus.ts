@@ -1,5 +1,5 @@
 export { decodeResponse } from '../../protocol/frames.ts';
-export { SCHEDULER_REQUEST_OFFSET } from '../../protocol/scheduling.ts';
+export { SCHEDULER_REQUEST_OFFSET } from '../../protocol/samsa/scheduling.ts';
 export { ARCHIVES, editBackup } from '../../test/fuzz/corpus/archives.ts';
 export { JSON_SHAPES, longName, PATTERNS, SCHEMAS } from '../../test/fuzz/corpus/hostile.ts';
 export { SOCKETS } from '../../test/fuzz/corpus/http.ts';

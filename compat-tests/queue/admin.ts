@@ -1,15 +1,15 @@
 /** Admin operations that the worker scenarios need. */
 import { ConfigResourceType } from '../../protocol/constants.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { alterConfigs } from '../../src/client/configs.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
 import { commitOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { findGroup, lagsOf } from '../../src/client/groups/groups.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../src/client/resources/configs.ts';
+import { createTopics } from '../../src/client/resources/topics.ts';
 import { describeQueue } from '../../src/client/share/queue-state.ts';
-import { createTopics } from '../../src/client/topics.ts';
 import { Transactions } from '../../src/client/transactions/transactions.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';

@@ -1,6 +1,6 @@
 /** The logic behind `samsa cluster balance`, and the helpers it shares with node removal and replacement. */
 
-import type { Finding } from '../../protocol/broker-reports.ts';
+import type { Finding } from '../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { count } from '../common/collections/wording.ts';

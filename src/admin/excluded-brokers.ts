@@ -3,11 +3,11 @@
  * this list, so that the balancer does not move replicas back onto it.
  */
 
-import { REPORT_KEYS } from '../../protocol/broker-reports.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
+import { REPORT_KEYS } from '../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs } from '../client/configs.ts';
-import { describeBroker } from '../client/reports.ts';
+import { alterConfigs } from '../client/resources/configs.ts';
+import { describeBroker } from '../client/samsa/reports.ts';
 import { EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };

@@ -3,7 +3,7 @@
 import { comparePartitions, partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
-import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
+import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
 import { nextTurn, sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';

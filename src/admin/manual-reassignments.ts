@@ -4,7 +4,7 @@ import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-l
 import { comparePartitions, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed, unknownTopic } from '../client/errors.ts';
-import { describeLogDirs, type LogDir, sizesIn } from '../client/log-dirs.ts';
+import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';

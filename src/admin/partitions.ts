@@ -6,8 +6,8 @@ import { CREATE_PARTITIONS } from '../../protocol/schema/37-create-partitions.ts
 import { ELECT_LEADERS } from '../../protocol/schema/43-elect-leaders.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
+import { groupByLeader } from '../client/consume/offsets.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
-import { groupByLeader } from '../client/offsets.ts';
 
 const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
 /** The special offset that tells DeleteRecords to delete everything up to the high watermark. */

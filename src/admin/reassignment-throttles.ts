@@ -3,8 +3,8 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, type ConfigChange, describeConfigs, topicConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
+import { alterConfigs, type ConfigChange, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
 import type { Move } from './balancer/layout.ts';
 import { listReassignments } from './replicas.ts';
 

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
-import { isNearlyFull, sizesIn } from '../client/log-dirs.ts';
+import { isNearlyFull, sizesIn } from '../client/resources/log-dirs.ts';
 import { sleep } from '../common/async/sleep.ts';
 import type { Move } from './balancer/layout.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';

@@ -1,7 +1,7 @@
 /** Lists, sets and removes replication throttles (KIP-73), regardless of which tool set them. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, describeConfigs, topicConfigs } from '../client/configs.ts';
+import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
 import { RATES, throttleReassignments } from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';

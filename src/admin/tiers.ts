@@ -3,13 +3,13 @@
  * offsets are available.
  */
 
-import type { Finding, TierFailure } from '../../protocol/broker-reports.ts';
 import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP } from '../../protocol/constants.ts';
+import type { Finding, TierFailure } from '../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
-import { leadersBytes, sumOf } from '../client/log-dirs.ts';
-import { listOffsetsOnce } from '../client/offsets.ts';
-import { fromBrokers, readReport } from '../client/reports.ts';
+import { listOffsetsOnce } from '../client/consume/offsets.ts';
+import { leadersBytes, sumOf } from '../client/resources/log-dirs.ts';
+import { fromBrokers, readReport } from '../client/samsa/reports.ts';
 import { count } from '../common/collections/wording.ts';
 
 const TIMEOUT_MS = 2000;

@@ -7,8 +7,8 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
+import { alterConfigs, describeConfigs } from '../client/resources/configs.ts';
 import type { SystemTopics } from '../common/config/system-topics.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { MIN_ISR } from './health/partition-health.ts';

@@ -1,4 +1,4 @@
-import type { Scheduler } from '../common/async/scheduler.ts';
+import type { TimeBudget } from '../common/async/time-budget.ts';
 import type { BufferPool } from '../common/collections/buffer-pool.ts';
 import type { Limits } from '../common/metrics/limits.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -9,10 +9,10 @@ import type { Random } from '../common/platform/random.ts';
 import type { Executor } from '../common/platform/workers/executor.ts';
 import type { Sandbox } from '../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
+import type { ConfigView } from './effective-config/config-view.ts';
 import type { DiskSpace } from './log/directories/disk-space.ts';
 import type { ExpiryClock } from './log/expiry-clock.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
-import type { ConfigView } from './settings/config-view.ts';
 
 /** The shared services that the broker's components are built from. */
 export interface BrokerPorts {
@@ -29,7 +29,7 @@ export interface BrokerPorts {
   /** The clock for heartbeats, elections and timeouts between nodes (see `NodeOptions`). */
   readonly livenessClock: Clock;
   readonly expiryClock: ExpiryClock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly random: Random;
   readonly network: Network;
   readonly nodeConnections: NodeConnections;

@@ -9,12 +9,12 @@ import { exponentialBackoff, retry } from '../common/async/retry.ts';
 import { nextTurn } from '../common/async/sleep.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
-import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './broker-connection.ts';
-import type { Address, ClientConfig } from './client-config.ts';
-import { type BrokerLink, ConnectionPool } from './connection-pool.ts';
+import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './connection/broker-connection.ts';
+import type { Address, ClientConfig } from './connection/client-config.ts';
+import { type BrokerLink, ConnectionPool } from './connection/connection-pool.ts';
+import { PacedLink } from './connection/paced-link.ts';
+import { Throttles } from './connection/throttles.ts';
 import { throwIfFailed, throwIfTopicFailed, unknownTopic } from './errors.ts';
-import { PacedLink } from './paced-link.ts';
-import { Throttles } from './throttles.ts';
 
 /** The last FindCoordinator version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
@@ -331,7 +331,7 @@ function isWrongBroker(failure: unknown): boolean {
 
 /** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */
 export async function yieldInBroker({ ports }: Cluster): Promise<void> {
-  if (ports.scheduler !== undefined) await nextTurn(ports.clock);
+  if (ports.timeBudget !== undefined) await nextTurn(ports.clock);
 }
 
 /** Thrown when a topic does not exist and will not be created automatically, so that there is no point in retrying. */

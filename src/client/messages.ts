@@ -7,7 +7,7 @@ import {
   type RecordHeader,
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
-import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/scheduling.ts';
+import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/samsa/scheduling.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { IntegerSet } from '../common/collections/safe-keys.ts';
 import { unpackedRecords } from '../common/records/inline.ts';

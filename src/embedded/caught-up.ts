@@ -1,6 +1,6 @@
 import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
-import type { Position } from '../client/fetch.ts';
+import type { Position } from '../client/consume/fetch.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';

@@ -3,9 +3,9 @@
  * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
  */
 
-import type { PartitionSummary } from '../../protocol/diagnostics.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
-import { RETRY_TOPIC_PREFIX } from '../../protocol/scheduling.ts';
+import type { PartitionSummary } from '../../protocol/samsa/diagnostics.ts';
+import { RETRY_TOPIC_PREFIX } from '../../protocol/samsa/scheduling.ts';
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { METADATA } from '../../protocol/schema/03-metadata.ts';
 import { OFFSET_FETCH } from '../../protocol/schema/09-offset-fetch.ts';

@@ -2,7 +2,7 @@ import { partitionName } from '../../protocol/topic-partition.ts';
 import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
-import type { NewTopic } from '../client/topics.ts';
+import type { NewTopic } from '../client/resources/topics.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import type { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import type { Clock } from '../common/platform/clock.ts';

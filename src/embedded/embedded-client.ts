@@ -6,16 +6,16 @@ import {
   mergeFindings,
   type TracedRequest,
   type TraceFilter,
-} from '../../protocol/diagnostics.ts';
+} from '../../protocol/samsa/diagnostics.ts';
 import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
-import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
+import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
+import type { Isolation } from '../client/consume/offsets.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import type { Message } from '../client/messages.ts';
-import type { Isolation } from '../client/offsets.ts';
-import { type ProducedMessage, produceMessages } from '../client/produced-message.ts';
-import type { ProduceOptions } from '../client/producer.ts';
+import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
+import type { ProduceOptions } from '../client/produce/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';

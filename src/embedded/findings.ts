@@ -4,7 +4,7 @@ import {
   type ConnectedClient,
   FINDING_CODES,
   type FindingCode,
-} from '../../protocol/diagnostics.ts';
+} from '../../protocol/samsa/diagnostics.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
 
 /** A failed wait lists this many. */

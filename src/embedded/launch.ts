@@ -5,7 +5,7 @@ import { CloseConnection } from '../broker/handlers/handler.ts';
 import { Broker } from '../broker/node/broker.ts';
 import type { NodeOptions } from '../broker/node/open-node.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
-import type { NewTopic } from '../client/topics.ts';
+import type { NewTopic } from '../client/resources/topics.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';

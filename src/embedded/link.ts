@@ -1,10 +1,10 @@
 import type { Decoded, Encodable, Message as Schema } from '../../protocol/schema/table.ts';
 import type { ClusterMetadata } from '../client/cluster.ts';
-import type { ProduceOutcome } from '../client/delivery.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { LocalApi } from '../client/local/local-requests.ts';
 import type { Message } from '../client/messages.ts';
-import type { ProduceOptions } from '../client/producer.ts';
+import type { ProduceOutcome } from '../client/produce/delivery.ts';
+import type { ProduceOptions } from '../client/produce/producer.ts';
 
 /** The client ID of the built-in clients. A fault affects their requests only if it names this ID. */
 export const OWN_CLIENT_ID = 'samsa-embedded';

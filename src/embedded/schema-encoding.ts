@@ -20,7 +20,7 @@ const OWNER = 'produce';
  * invalid or incompatible, or if a message does not match its schema.
  */
 export async function encodeMessages(
-  { settings, scheduler, sandbox }: Pick<Broker, 'settings' | 'scheduler' | 'sandbox'>,
+  { settings, timeBudget, sandbox }: Pick<Broker, 'settings' | 'timeBudget' | 'sandbox'>,
   cluster: Cluster,
   topic: string,
   messages: readonly Message[],
@@ -29,7 +29,7 @@ export async function encodeMessages(
   if (settings.text('schema.registry') === 'off') {
     throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
   }
-  const registry = new SchemaRegistry(settings.text('schema.registry.topic')!, scheduler, sandbox);
+  const registry = new SchemaRegistry(settings.text('schema.registry.topic')!, timeBudget, sandbox);
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
     const given = options[`${part}Schema`];
     if (given === undefined) return undefined;

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../protocol/errors.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
-import type { NewTopic } from '../client/topics.ts';
+import type { NewTopic } from '../client/resources/topics.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';

@@ -1,7 +1,7 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
-import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
-import type { Isolation } from '../client/offsets.ts';
+import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
+import type { Isolation } from '../client/consume/offsets.ts';
 import type { EmbeddedLink } from './link.ts';
 
 /** The maximum time that each of the stream's fetch requests waits for new messages. */

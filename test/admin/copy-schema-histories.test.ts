@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
-import { guidOf, type Reference } from '../../src/client/schema-content.ts';
-import type { SchemaRecord } from '../../src/client/schemas-topic.ts';
+import { guidOf, type Reference } from '../../src/client/schemas/schema-content.ts';
+import type { SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
 import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 import { deleteSubject, deleteVersion } from '../../src/services/schema-registry/deletions.ts';

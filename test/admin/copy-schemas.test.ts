@@ -1,7 +1,7 @@
 /** Which records of a source's schema registry are appended to this cluster's. */
 import { expect, test } from 'vitest';
 import { type SchemaScope, selectSchemas } from '../../src/admin/copy/schema-selection.ts';
-import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas-topic.ts';
+import { createSchemasTopic, type SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';
 import { copied, readSchemas, snapshotOf } from '../support/schemas.ts';
 import { startNode, temporaryDirectory } from './backup/support.ts';
 

@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../protocol/schema/13-leave-group.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { GroupMember } from '../../src/client/groups/group-member.ts';

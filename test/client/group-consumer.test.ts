@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';

@@ -1,6 +1,6 @@
 /** Tests the share consumer against one broker, in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PacedLink } from '../../src/client/paced-link.ts';
+import { PacedLink } from '../../src/client/connection/paced-link.ts';
 import { prepareQueue } from '../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { GROUP, Scene, TOPIC } from '../broker/share/scene.ts';

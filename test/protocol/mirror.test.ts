@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { mirrorAppends } from '../../protocol/mirror.ts';
 import { allBatches, BATCH_HEADER_BYTES, records } from '../../protocol/records/batch.ts';
 import type { NewRecord } from '../../protocol/records/record.ts';
+import { mirrorAppends } from '../../protocol/samsa/mirror.ts';
 import { buildLegacy, type LegacyOptions } from '../support/legacy-messages.ts';
 
 const recordAt = (offsetDelta: number) => ({

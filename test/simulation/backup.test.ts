@@ -13,12 +13,12 @@ import { readGroupOffsets, writeGroupOffsets } from '../../src/admin/copy/group-
 import { mirrorFindings } from '../../src/admin/mirror/mirror-status.ts';
 import { promoteMirror, startMirror } from '../../src/admin/mirror/mirrors.ts';
 import { deleteRecords } from '../../src/admin/partitions.ts';
-import { Fetcher } from '../../src/client/fetch.ts';
+import { Fetcher } from '../../src/client/consume/fetch.ts';
+import { listOffsets } from '../../src/client/consume/offsets.ts';
 import type { Message } from '../../src/client/messages.ts';
-import { listOffsets } from '../../src/client/offsets.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
+import { deleteTopics, ensureTopic } from '../../src/client/resources/topics.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
-import { deleteTopics, ensureTopic } from '../../src/client/topics.ts';
 import { TransactionalProducer } from '../../src/client/transactions/transactional-producer.ts';
 import type { Store } from '../../src/common/storage/store.ts';
 import { BrokerCluster, imageOf } from './broker-cluster.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { LIST_GROUPS } from '../../protocol/schema/16-list-groups.ts';
-import { alterConfigs } from '../../src/client/configs.ts';
+import { alterConfigs } from '../../src/client/resources/configs.ts';
 import * as api from '../support/apis.ts';
 import { ObservedCluster } from './observed-cluster.ts';
 import { MINUTE_MS, TieredCluster } from './tier/tiered-cluster.ts';

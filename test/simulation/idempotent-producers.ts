@@ -3,8 +3,8 @@
  * replica, which flushes before it responds.
  */
 import { ErrorCode } from '../../protocol/errors.ts';
-import { PartitionReader } from '../../src/client/partition-reader.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { PartitionReader } from '../../src/client/consume/partition-reader.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import { BrokerCluster, CLIENT } from './broker-cluster.ts';
 

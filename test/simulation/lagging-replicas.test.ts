@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { writeGroupOffsets } from '../../src/admin/copy/group-offsets.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
-import { createTopic } from '../../src/client/topics.ts';
+import { createTopic } from '../../src/client/resources/topics.ts';
 import { TransactionalProducer } from '../../src/client/transactions/transactional-producer.ts';
 import { dump } from '../broker/log/compaction/fixture.ts';
 import * as api from '../support/apis.ts';

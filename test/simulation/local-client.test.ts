@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
-import { describeConfigs } from '../../src/client/configs.ts';
+import { describeConfigs } from '../../src/client/resources/configs.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 
 it('an in-process client produces to and fetches from partitions on all brokers', async () => {

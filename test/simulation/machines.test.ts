@@ -1,7 +1,7 @@
 /** Tests clusters of several machines, each of which runs `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
 import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
-import { topicConfigs } from '../../src/client/configs.ts';
+import { topicConfigs } from '../../src/client/resources/configs.ts';
 import * as api from '../support/apis.ts';
 import { Machines } from './machines.ts';
 import { forSeeds, overSeeds } from './seeds.ts';

@@ -9,8 +9,8 @@ import { removeNode } from '../../src/admin/nodes/removal.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
 import { prepareNodes } from '../../src/cli/nodes/start-nodes.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 // Preload these lazily imported modules, because virtual time does not wait for imports.
 import '../../src/broker/dispatch/sasl-listener.ts';
 import '../../src/broker/metadata/auto-voters.ts';

@@ -2,8 +2,8 @@
 import { describeQuorumRequest, describeQuorumResponse } from '../../protocol/schema/55-describe-quorum.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';

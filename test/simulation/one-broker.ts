@@ -3,8 +3,8 @@
 import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';

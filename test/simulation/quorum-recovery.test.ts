@@ -6,7 +6,7 @@ import { readMetaProperties } from '../../src/broker/metadata/directories/meta-p
 import { Broker } from '../../src/broker/node/broker.ts';
 import { ControllerNode } from '../../src/broker/node/controller-node.ts';
 import { type RecoverFlags, recover } from '../../src/cli/commands/cluster/recover.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';

@@ -15,8 +15,8 @@ import { openRaftLog } from '../../src/broker/raft/open-raft-log.ts';
 import { quorumStateFile } from '../../src/broker/raft/quorum-state.ts';
 import { defaultRaftConfig, type RaftConfig } from '../../src/broker/raft/raft-config.ts';
 import { SnapshotFiles } from '../../src/broker/raft/snapshot-store.ts';
-import { BrokerConnection } from '../../src/client/broker-connection.ts';
-import { Scheduler } from '../../src/common/async/scheduler.ts';
+import { BrokerConnection } from '../../src/client/connection/broker-connection.ts';
+import { TimeBudget } from '../../src/common/async/time-budget.ts';
 import { defaultNetLimits } from '../../src/common/net/limits.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import type { ProcessPorts } from '../../src/common/platform/simulation/simulated-machine.ts';
@@ -62,7 +62,7 @@ export class QuorumNode {
     const context = {
       authorizer: null,
       clock: ports.clock,
-      scheduler: new Scheduler(ports.clock),
+      timeBudget: new TimeBudget(ports.clock),
       listenerType: 'controller',
       logger: silentLogger,
       clientMetrics: { isConfigured: false },

@@ -2,7 +2,7 @@
 import { ORIGIN_HEADER, RegistrySnapshot } from '../../src/admin/copy/registry-snapshot.ts';
 import { offsetRangeOf } from '../../src/admin/copy/schemas.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
-import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../src/client/schemas-topic.ts';
+import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';
 
 const PLACE = { topic: '_schemas', partition: 0 };
 

@@ -15,7 +15,7 @@ import {
   readShareGroupStateSummaryResponse,
 } from '../../protocol/schema/87-read-share-group-state-summary.ts';
 import type { Decoded, Encodable } from '../../protocol/schema/table.ts';
-import type { BrokerLink } from '../../src/client/connection-pool.ts';
+import type { BrokerLink } from '../../src/client/connection/connection-pool.ts';
 
 const SHARE_FETCH = [shareFetchRequest, shareFetchResponse] as const;
 const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as const;

@@ -5,7 +5,7 @@ import { alterQuotas } from '../../../src/admin/quotas.ts';
 import { removePassword, setPassword } from '../../../src/admin/users.ts';
 import { parseAssignment, type Session, UsageError } from '../../../src/cli/commands/session.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs, type ConfigResource, describeConfigs } from '../../../src/client/configs.ts';
+import { alterConfigs, type ConfigResource, describeConfigs } from '../../../src/client/resources/configs.ts';
 import { CONNECTION, connectionOf, Options, positiveInteger, print, type Tool, whenConnected } from './options.ts';
 
 const TYPES = ['topic', 'broker', 'user', 'client'] as const;

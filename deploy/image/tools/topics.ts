@@ -11,9 +11,9 @@ import { addPartitions } from '../../../src/admin/partitions.ts';
 import { parseAssignment, type Session, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { describeConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { createTopic } from '../../../src/client/topics.ts';
+import { describeConfigs } from '../../../src/client/resources/configs.ts';
+import { createTopic } from '../../../src/client/resources/topics.ts';
 import { CONNECTION, connectionOf, Options, positiveInteger, print, type Tool, whenConnected } from './options.ts';
 
 type Page = Decoded<typeof describeTopicPartitionsResponse>;

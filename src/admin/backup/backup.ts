@@ -2,12 +2,12 @@
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { isBeingRestored } from '../../../protocol/mirror.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
-import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
+import { isBeingRestored } from '../../../protocol/samsa/mirror.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';

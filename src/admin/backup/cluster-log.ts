@@ -5,9 +5,9 @@ import { OFFSET_FOR_LEADER_EPOCH } from '../../../protocol/schema/23-offset-for-
 import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
-import { type Listing, listCompletely } from '../../client/coordinator-listing.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { type Listing, listCompletely } from '../../client/resources/coordinator-listing.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import { toLeader } from '../copy/stored-batches.ts';
 

@@ -3,8 +3,8 @@ import { type Acl, AclPermission, PatternType, ResourceType } from '../../../pro
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { aclFinder, aclKey, isPattern, readAcls } from '../copy/acls.ts';

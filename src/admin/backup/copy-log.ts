@@ -8,7 +8,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsets } from '../../client/offsets.ts';
+import { listOffsets } from '../../client/consume/offsets.ts';
 import { fetchBatches } from '../copy/stored-batches.ts';
 import { type Archive, type ArchivedLog, BackupError, refusalOf } from './archive.ts';
 import { endOfEpoch } from './cluster-log.ts';

@@ -1,7 +1,7 @@
 /** Reads and verifies everything that a restore needs, and decides what it writes. Changes nothing. */
 
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
-import { RETRY_TOPIC_PREFIX } from '../../../protocol/scheduling.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';

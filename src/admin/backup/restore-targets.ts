@@ -3,11 +3,11 @@
 import { createHash } from 'node:crypto';
 import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { checkOffset, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import { checkOffset, RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
-import { listOffsets } from '../../client/offsets.ts';
+import { listOffsets } from '../../client/consume/offsets.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import type { Account } from '../copy/account.ts';

@@ -2,10 +2,10 @@
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
-import { retryTopicOf } from '../../../protocol/scheduling.ts';
+import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';

@@ -3,7 +3,7 @@
 import { PatternType, ResourceType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeLogDirs } from '../../client/log-dirs.ts';
+import { describeLogDirs } from '../../client/resources/log-dirs.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { readAcls } from './acls.ts';
 import { forbiddenTopics } from './topics.ts';

@@ -1,7 +1,7 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { valuesOf } from './topics.ts';
 
 /** The sum of a config over all brokers. It is infinite if the user may not read it. */
@@ -27,7 +27,7 @@ export async function brokerLimits(cluster: Cluster, key: string): Promise<numbe
 
 /** Like `items.map(convert)`, but lets a broker that runs this serve its clients in between. */
 export async function mapInSlices<T, U>(cluster: Cluster, items: Iterable<T>, convert: (item: T) => U): Promise<U[]> {
-  const slices = cluster.ports.scheduler?.slices().begin();
+  const slices = cluster.ports.timeBudget?.slices().begin();
   const converted: U[] = [];
   for (const item of items) {
     if (slices?.isOver) await slices.pause();

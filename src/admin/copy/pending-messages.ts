@@ -17,12 +17,12 @@ import {
   messageKey,
   SCHEDULER_SHARE,
   SchedulerRecordType,
-} from '../../../protocol/scheduler-log.ts';
-import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
+} from '../../../protocol/samsa/scheduler-log.ts';
+import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/samsa/scheduling.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { count } from '../../common/collections/wording.ts';
@@ -77,9 +77,9 @@ export function isAtOrBefore(baseSequence: number, lastSequence: number | undefi
 
 /**
  * Returns the sorted offsets of the records that hold the pending messages of the copied partitions.
- * @param scheduler lets a broker that runs this serve its clients in between
+ * @param timeBudget lets a broker that runs this serve its clients in between
  */
-export async function findPending(log: SchedulerLog, copies: Copies, scheduler?: Scheduler): Promise<Float64Array> {
+export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?: TimeBudget): Promise<Float64Array> {
   const pending = new PendingMessages();
   const uncommitted = new Map<IntegerKey, IntegerKey[]>();
   /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
@@ -132,7 +132,7 @@ export async function findPending(log: SchedulerLog, copies: Copies, scheduler?:
       }
     }
   }
-  const slices = scheduler?.slices();
+  const slices = timeBudget?.slices();
   for await (const chunk of log.read()) await (slices?.begin().run(replay(chunk)) ?? runToEnd(replay(chunk)));
   const offsets = new Float64Array(pending.size);
   let length = 0;
@@ -247,7 +247,7 @@ export async function copyPending(
   };
   for await (const chunk of offsets.length === 0 ? [] : log.read()) {
     const requests = new Map<TopicPartition, { records: NewRecord[]; bytes: number }>();
-    const slices = cluster.ports.scheduler?.slices().begin();
+    const slices = cluster.ports.timeBudget?.slices().begin();
     for (const batch of chunk) {
       if (slices?.isOver) await slices.pause();
       const records = schedulerRecords(batch);

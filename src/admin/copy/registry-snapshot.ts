@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import type { Record } from '../../../protocol/records/batch.ts';
-import { isReference } from '../../client/schema-content.ts';
-import { excessOfRecord, HIGHEST_IDS_KEY, MAX_ID, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { isReference } from '../../client/schemas/schema-content.ts';
+import { excessOfRecord, HIGHEST_IDS_KEY, MAX_ID, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { IntegerSet, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';

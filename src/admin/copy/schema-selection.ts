@@ -2,7 +2,7 @@
  * Chooses the records that a mirror or restore appends to this cluster's schema registry (ADR 0132). Two registries are
  * never merged: if this one has schemas that the source lacks, the copy only reserves the source's IDs.
  */
-import { highestIdsRecord, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { highestIdsRecord, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { type Entry, type RegistrySnapshot, raise, unqualified } from './registry-snapshot.ts';

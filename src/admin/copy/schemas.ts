@@ -3,8 +3,8 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constant
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { existing, listOffsets } from '../../client/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { existing, listOffsets } from '../../client/consume/offsets.ts';
+import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { brokerLimits, mapInSlices } from './limits.ts';
 import { ORIGIN_HEADER, RegistrySnapshot } from './registry-snapshot.ts';
 import { type SchemaScope, type SchemaSelection, selectSchemas } from './schema-selection.ts';

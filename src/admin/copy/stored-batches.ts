@@ -5,9 +5,9 @@ import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { FETCH_VERSION } from '../../client/consume/fetch.ts';
+import { groupByLeader } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { FETCH_VERSION } from '../../client/fetch.ts';
-import { groupByLeader } from '../../client/offsets.ts';
 
 const FETCH_BYTES = 4 * 1024 ** 2;
 /**

@@ -3,8 +3,8 @@ import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import type { DescribedConfig } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import type { DescribedConfig } from '../../client/resources/configs.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { globMatcher } from '../topic-patterns.ts';

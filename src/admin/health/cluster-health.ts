@@ -1,15 +1,15 @@
 /** Describes the nodes of a cluster and diagnoses their problems. */
 
-import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
-import { topicConfigs } from '../../client/configs.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { type LogDir, sizesIn } from '../../client/log-dirs.ts';
-import { configsOfBrokers } from '../../client/reports.ts';
+import { topicConfigs } from '../../client/resources/configs.ts';
+import { type LogDir, sizesIn } from '../../client/resources/log-dirs.ts';
+import { configsOfBrokers } from '../../client/samsa/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { mirrorFindings } from '../mirror/mirror-status.ts';

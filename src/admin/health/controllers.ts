@@ -1,14 +1,14 @@
 /** Queries the controller quorum through a broker. */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';

@@ -3,9 +3,9 @@
  * failure.
  */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { configsOfBrokers } from '../../client/reports.ts';
+import { configsOfBrokers } from '../../client/samsa/reports.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 

@@ -1,9 +1,10 @@
 /** Records and checks the time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
-import { type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+
 import { AlterConfigOp } from '../../../protocol/constants.ts';
+import { type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
-import { configsOfBrokers } from '../../client/reports.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
+import { configsOfBrokers } from '../../client/samsa/reports.ts';
 import { DEFAULT_MAX_BACKUP_AGE_MS, LAST_BACKUP, MAX_BACKUP_AGE } from '../../common/config/backup-keys.ts';
 import { roughly } from '../../common/config/units.ts';
 import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';

@@ -1,9 +1,9 @@
 /** Detects offline or nearly full log directories and suggests fixes. */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { errorOf } from '../../client/errors.ts';
-import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/log-dirs.ts';
+import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/resources/log-dirs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { CAUSES } from './root-causes.ts';

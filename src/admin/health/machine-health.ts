@@ -1,6 +1,6 @@
 /** Detects machines that are single points of failure. Nodes with the same host name are assumed to share a machine. */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { MIN_ISR, needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
 

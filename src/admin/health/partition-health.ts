@@ -3,7 +3,7 @@
  * suggests fixes.
  */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';

@@ -1,6 +1,6 @@
 /** Detects controllers that are out of sync with the active controller or are not voters, and suggests fixes. */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { count } from '../../common/collections/wording.ts';
 import { CAUSES } from './root-causes.ts';
 

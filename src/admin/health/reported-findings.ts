@@ -1,7 +1,7 @@
 /** Collects the health findings that brokers report about themselves. */
-import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { configsOfBrokers } from '../../client/reports.ts';
+import { configsOfBrokers } from '../../client/samsa/reports.ts';
 
 const REPORTS = ['partitions', 'dataSafety', 'corruption', 'certificates', 'limits'] as const;
 

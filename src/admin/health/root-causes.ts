@@ -1,5 +1,5 @@
 /** Groups findings by their root cause. */
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 
 /** The values of `Finding.cause`. Brokers that are down share one cause, since they often fail together. */

@@ -4,9 +4,9 @@
  */
 
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
-import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
+import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
 import { MIRROR_CLIENT_ID, MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import { CLUSTER_SPECIFIC_NOTE } from './mirror-topics.ts';

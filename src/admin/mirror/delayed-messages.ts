@@ -4,16 +4,16 @@
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { mirroredProducerId } from '../../../protocol/mirror.ts';
+import { mirroredProducerId } from '../../../protocol/samsa/mirror.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest } from '../../../protocol/schema/02-list-offsets.ts';
 import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-producers.ts';
 import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { FETCH_VERSION } from '../../client/consume/fetch.ts';
+import { listOffsets } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { FETCH_VERSION } from '../../client/fetch.ts';
-import { listOffsets } from '../../client/offsets.ts';
-import { scheduledCount } from '../../client/scheduling.ts';
+import { scheduledCount } from '../../client/samsa/scheduling.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
@@ -137,7 +137,7 @@ export async function copyDelayedMessages(
       isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
       onLateChange: () => void late++,
     };
-    const offsets = await findPending(log, copies, destination.ports.scheduler);
+    const offsets = await findPending(log, copies, destination.ports.timeBudget);
     copied += await copyPending(destination, log, copies, offsets);
   }
   return { copied, arrived, late };

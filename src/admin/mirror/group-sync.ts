@@ -1,16 +1,16 @@
 /** Makes the offsets and configs of mirrored groups match the source (ADR 0132). */
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { retryTopicOf } from '../../../protocol/scheduling.ts';
+import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { findGroup, listGroups } from '../../client/groups/groups.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
+import { alterConfigs, type ConfigChange } from '../../client/resources/configs.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';

@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { ledgerPrefix } from '../../common/config/mirror-keys.ts';
 import { mapInSlices } from '../copy/limits.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';

@@ -5,8 +5,8 @@ import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -105,7 +105,7 @@ export class MetadataSync {
     const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     await attempt('schemas', this.#syncSchemas(result));
-    const slices = source.ports.scheduler?.slices().begin();
+    const slices = source.ports.timeBudget?.slices().begin();
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
       if ((isProtected && mayCreate(topic.name)) || localTopic(topic.name))

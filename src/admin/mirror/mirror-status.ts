@@ -1,10 +1,10 @@
 /** The state and lag of all mirrors, assembled from the topic configs and the brokers' reports. */
-import type { Finding, MirrorReport } from '../../../protocol/broker-reports.ts';
-import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import type { Finding, MirrorReport } from '../../../protocol/samsa/broker-reports.ts';
+import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
-import { sumOf } from '../../client/log-dirs.ts';
-import { fromBrokers, readReport } from '../../client/reports.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
+import { sumOf } from '../../client/resources/log-dirs.ts';
+import { fromBrokers, readReport } from '../../client/samsa/reports.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';

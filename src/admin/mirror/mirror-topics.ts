@@ -5,15 +5,15 @@
 
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { MirrorTopicState } from '../../../protocol/mirror.ts';
+import type { MirrorTopicState } from '../../../protocol/samsa/mirror.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
-import { readReport } from '../../client/reports.ts';
-import { createTopic } from '../../client/topics.ts';
+import { alterConfigs, type ConfigChange } from '../../client/resources/configs.ts';
+import { createTopic } from '../../client/resources/topics.ts';
+import { readReport } from '../../client/samsa/reports.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';

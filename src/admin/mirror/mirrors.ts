@@ -2,12 +2,12 @@
  * Starts, stops and promotes mirrors. The brokers do the work, so the caller does not have to keep running (ADR 0094).
  */
 
-import type { PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import type { PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/collections/wording.ts';

@@ -2,13 +2,13 @@
  * Lets a client outside the brokers append stored batches to a mirror partition at their original offsets (ADR 0093).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { MIRROR_TRANSACTIONAL_IDS, type MirrorRequest, mirrorAppends } from '../../../protocol/mirror.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import { MIRROR_TRANSACTIONAL_IDS, type MirrorRequest, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { groupByLeader } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { groupByLeader } from '../../client/offsets.ts';
 import { deleteRecords } from '../partitions.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Distinguishes a stopped producer from a slow one by the pauses between its recent writes (ADR 0133). */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsets } from '../../client/offsets.ts';
+import { listOffsets } from '../../client/consume/offsets.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { fetchBatches } from '../copy/stored-batches.ts';
 

@@ -2,10 +2,10 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
-import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
+import type { Address } from '../../client/connection/client-config.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { type Endpoint, parseEndpoints } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { describeBrokers } from '../health/cluster-health.ts';

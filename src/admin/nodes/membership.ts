@@ -9,8 +9,8 @@ import {
 } from '../../../protocol/schema/94-unregister-controller.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { describeConfigs } from '../../client/resources/configs.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';

@@ -6,7 +6,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { describeLogDirs } from '../../client/log-dirs.ts';
+import { describeLogDirs } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { type Preview, planAndMove, type RunOptions } from '../balance.ts';

@@ -3,12 +3,12 @@
  * step starts from the cluster's current state, so it is safe to rerun.
  */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeLogDirs, sizesIn } from '../../client/log-dirs.ts';
+import type { Address } from '../../client/connection/client-config.ts';
+import { describeLogDirs, sizesIn } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { count } from '../../common/collections/wording.ts';
 import type { RunOptions } from '../balance.ts';

@@ -3,8 +3,8 @@
  * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
  */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type Layout, type Move, REASONS } from '../../admin/balancer/layout.ts';
 import { planBalance, planRemoval } from '../../admin/balancer/plan.ts';

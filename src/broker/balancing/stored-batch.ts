@@ -7,7 +7,7 @@ import type { Move } from '../../admin/balancer/layout.ts';
 import { ALL_BROKERS } from '../../admin/excluded-brokers.ts';
 import { RATES, removeReassignmentThrottles } from '../../admin/reassignment-throttles.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs } from '../../client/configs.ts';
+import { alterConfigs } from '../../client/resources/configs.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 
 const MOVES_KEY = 'samsa.auto.balance.moves';

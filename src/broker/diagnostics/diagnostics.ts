@@ -4,8 +4,8 @@
  */
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { JOIN_GROUP_MEMBER_EPOCH, SOFTWARE_NAME } from '../../../protocol/constants.ts';
-import type { ApplicationFinding, ConnectedClient } from '../../../protocol/diagnostics.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
+import type { ApplicationFinding, ConnectedClient } from '../../../protocol/samsa/diagnostics.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
@@ -240,7 +240,7 @@ export class Diagnostics implements RequestObserver {
     return this.#collectors.clients.describe(clock.monotonic(), clock.now());
   }
 
-  /** Returns undefined unless the request is a diagnostics query (see `protocol/diagnostics.ts`). */
+  /** Returns undefined unless the request is a diagnostics query (see `protocol/samsa/diagnostics.ts`). */
   respondTo(
     request: Decoded<typeof describeConfigsRequest>,
     context: RequestContext,

@@ -1,4 +1,4 @@
-import { type ApplicationFinding, findingKey, mergeFindings } from '../../../protocol/diagnostics.ts';
+import { type ApplicationFinding, findingKey, mergeFindings } from '../../../protocol/samsa/diagnostics.ts';
 import { recent } from './collectors/recent.ts';
 import type { Found } from './detectors/detector.ts';
 

@@ -3,9 +3,9 @@
  * leaders see what it reads, so the coordinator asks them.
  */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { decodeDiagnostics, diagnosticsKey } from '../../../protocol/diagnostics.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
+import { decodeDiagnostics, diagnosticsKey } from '../../../protocol/samsa/diagnostics.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
 import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { readableAssignment, readSubscription } from '../../client/groups/consumer-protocol.ts';
@@ -249,7 +249,7 @@ export class Gatherer {
 
   async #findSimilar(topics: readonly string[]): Promise<Map<string, string>> {
     const similar = new Map<string, string>();
-    const slices = this.#ports.scheduler.slices().begin();
+    const slices = this.#ports.timeBudget.slices().begin();
     for (const topic of [...new Set(topics)].slice(0, MAX_TYPO_SEARCHES)) {
       if (slices.isOver) await slices.pause();
       const other =
@@ -260,14 +260,14 @@ export class Gatherer {
   }
 
   async #describeGroups(): Promise<Described[]> {
-    const { groups, scheduler } = this.#ports;
+    const { groups, timeBudget } = this.#ports;
     const listed = (await groups.list().catch(unlessMoved([]))).filter(
       ({ groupId, groupType, protocolType }) =>
         groupId.length <= MAX_NAME_CHARS && groupType !== 'share' && ['consumer', 'streams', ''].includes(protocolType),
     );
     listed.sort((a, b) => Number(a.groupState === 'Empty') - Number(b.groupState === 'Empty'));
     const described: Described[] = [];
-    const slices = scheduler.slices().begin();
+    const slices = timeBudget.slices().begin();
     let [entries, entriesRead] = [0, 0];
     for (const each of listed.slice(0, MAX_GROUPS)) {
       if (slices.isOver) await slices.pause();
@@ -321,7 +321,7 @@ export class Gatherer {
 
   async #offsetsOf(described: readonly Described[]) {
     const offsets = new Map<string, Offsets>();
-    const slices = this.#ports.scheduler.slices().begin();
+    const slices = this.#ports.timeBudget.slices().begin();
     let count = 0;
     for (const { groupId } of described) {
       if (slices.isOver) await slices.pause();

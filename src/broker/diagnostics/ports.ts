@@ -1,5 +1,5 @@
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -15,7 +15,7 @@ export interface DiagnosticsPorts {
   readonly config: BrokerConfig;
   /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly loggers: LoggerLevels;
   readonly authorizer: Authorizer | null;
   readonly image: () => MetadataImage;

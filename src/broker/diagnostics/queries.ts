@@ -1,14 +1,14 @@
 /** Answers the diagnostics queries that arrive as DescribeConfigs requests, with what the client may see. */
 import { AclOperation, CLUSTER_NAME, clusterForbidden, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import {
   type ApplicationFinding,
   type ConnectedClient,
   DIAGNOSTICS_KEY,
   type TraceFilter,
   type TracePage,
-} from '../../../protocol/diagnostics.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+} from '../../../protocol/samsa/diagnostics.ts';
 import type { describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';

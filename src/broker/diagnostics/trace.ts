@@ -1,5 +1,5 @@
 /** Records decoded requests for `samsa trace`, tests and `kafka.request.logger`. */
-import type { RequestSummary, TracedRequest, TraceFilter, TracePage } from '../../../protocol/diagnostics.ts';
+import type { RequestSummary, TracedRequest, TraceFilter, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { inVersions } from '../../../protocol/schema/table.ts';

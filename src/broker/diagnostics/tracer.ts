@@ -1,6 +1,7 @@
 /** Decides which requests are recorded. Outside tests, that is only while somebody is reading the trace. */
-import type { TraceFilter, TracePage } from '../../../protocol/diagnostics.ts';
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { TraceFilter, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';

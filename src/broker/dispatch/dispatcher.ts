@@ -203,7 +203,7 @@ export class Dispatcher<Context extends ServingContext> {
     refusal,
   }: Undecoded<Context>): Promise<DecodedRequest<Context>> {
     const reader = new Reader(frame, bodyStart);
-    const body = await served.decodeInSlices(header.apiVersion, reader, this.#broker.scheduler.slices());
+    const body = await served.decodeInSlices(header.apiVersion, reader, this.#broker.timeBudget.slices());
     const elements = MAX_ELEMENTS - reader.elementsLeft;
     return { served, frame, header, body, elements, refusal: refusal ?? this.#limitError(reader) };
   }

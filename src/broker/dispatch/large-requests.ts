@@ -5,7 +5,7 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
-import type { Slices } from '../../common/async/scheduler.ts';
+import type { Slices } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import type { ServingContext } from '../handlers/context.ts';

@@ -1,8 +1,8 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
+import { BrokerConnection, type ClientPorts } from '../../client/connection/broker-connection.ts';
+import { Throttles } from '../../client/connection/throttles.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
-import { Throttles } from '../../client/throttles.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Connection, FrameHandler } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { javaAddress } from '../../common/platform/network/ip-address.ts';
@@ -48,7 +48,7 @@ export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 
   readonly random: Random;
   readonly network: Network;
   readonly excerptFor: ExcerptFor;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly brokerClient: BrokerClient;
   readonly tracing?: Tracing | undefined;
 }
@@ -73,7 +73,7 @@ export class LocalClients {
 
   /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
   open(options: LocalClientOptions): LocalClient {
-    const { serve, config, clock, random, network, tracing, excerptFor, scheduler, brokerClient } = this.#options;
+    const { serve, config, clock, random, network, tracing, excerptFor, timeBudget, brokerClient } = this.#options;
     const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = MAX_RECORD_BYTES } = options;
     // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
     const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
@@ -90,7 +90,7 @@ export class LocalClients {
       tracing,
       excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
       keepsNoRecords: options.keepsNoRecords,
-      scheduler,
+      timeBudget,
       onCorruption: this.#options.onCorruption,
       onOversized: this.#options.onOversized,
       throttles: this.throttles.of(user.principal.name).of(clientId),

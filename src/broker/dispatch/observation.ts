@@ -2,9 +2,10 @@
  * The one place where client requests are observed, for diagnostics, traces and fault injection. Handlers
  * and coordinators know nothing about observers.
  */
-import type { ClientSummary, RequestOutcome, RequestSummary } from '../../../protocol/diagnostics.ts';
+
 import type { ErrorName } from '../../../protocol/errors.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
+import type { ClientSummary, RequestOutcome, RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { Connection } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';

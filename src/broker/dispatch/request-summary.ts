@@ -3,10 +3,10 @@
  * found through the message schemas, so a new API needs no code here.
  */
 import { CoordinatorType } from '../../../protocol/constants.ts';
-import type { PartitionSummary, RequestSummary } from '../../../protocol/diagnostics.ts';
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
 import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
+import type { PartitionSummary, RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';

@@ -8,8 +8,8 @@ import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import type { BytePool } from '../../common/async/byte-pool.ts';
-import { type Slices, TURN_MS } from '../../common/async/scheduler.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
+import { type Slices, TURN_MS } from '../../common/async/time-budget.ts';
 import type { FrameHandler, FrameResponse } from '../../common/net/connection.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { isOnlyForNodes, rejection } from '../handlers/access/access.ts';
@@ -300,7 +300,7 @@ export class RunningRequest<Context extends ServingContext> {
   }
 
   #slices(): Slices {
-    return this.#broker.scheduler.slices(() => {
+    return this.#broker.timeBudget.slices(() => {
       this.#stats.began(this.#served.stats, this.#context);
       this.#context.quota?.worked(TURN_MS);
     });

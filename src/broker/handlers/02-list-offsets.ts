@@ -13,7 +13,7 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
+import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/samsa/scheduling.ts';
 import {
   LIST_OFFSETS,
   type listOffsetsRequest,
@@ -162,7 +162,7 @@ async function searchAll(
   const onTimeout = (): void =>
     late.abort(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
   const timer = searches.some(({ isTiered }) => isTiered) ? broker.clock.after(timeoutMs, onTimeout) : undefined;
-  const slices = broker.scheduler.slices().begin();
+  const slices = broker.timeBudget.slices().begin();
   const run = async (search: Search): Promise<void> => {
     // A series of searches that need no I/O would otherwise never yield.
     if (slices.isOver) await slices.pause();

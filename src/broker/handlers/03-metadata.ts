@@ -70,7 +70,7 @@ export const metadata = handler({
 });
 
 async function allTopics(context: RequestContext, broker: BrokerContext): Promise<TopicResponse[]> {
-  const slices = broker.scheduler.slices().begin();
+  const slices = broker.timeBudget.slices().begin();
   const visible: TopicResponse[] = [];
   for (const topic of broker.image().topicsByName.values()) {
     if (slices.isOver) await slices.pause();

@@ -36,7 +36,7 @@ export const describeConfigs = handler({
     if (!(await context.responseTurn())) return null;
     const queried = broker.listenerType === 'broker' ? broker.diagnostics.respondTo(request, context) : undefined;
     if (queried !== undefined) return { results: [{ ...request.resources[0], configs: await queried }] };
-    const results = await describeResources(request, describe, broker.scheduler.slices().begin());
+    const results = await describeResources(request, describe, broker.timeBudget.slices().begin());
     return { results };
   },
 

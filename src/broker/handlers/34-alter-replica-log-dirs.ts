@@ -1,6 +1,7 @@
 /** AlterReplicaLogDirs (KIP-113): moves replicas between this broker's log directories in the background. */
-import { ACCEPT_LOSS } from '../../../protocol/broker-reports.ts';
+
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
+import { ACCEPT_LOSS } from '../../../protocol/samsa/broker-reports.ts';
 import {
   ALTER_REPLICA_LOG_DIRS,
   type alterReplicaLogDirsRequest,

@@ -24,7 +24,7 @@ export const describeTopicPartitions = handler({
   async handle({ topics, cursor, responsePartitionLimit }, context, broker) {
     const image = broker.image();
     const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
-    const slices = broker.scheduler.slices().begin();
+    const slices = broker.timeBudget.slices().begin();
     const all =
       topics.length === 0 ? [...image.topicsByName.keys()].filter(mayDescribe) : topics.map(({ name }) => name);
     // Sort by inserting into an ordered map, so that the work can yield to the event loop, which `Array.sort` cannot.

@@ -80,7 +80,7 @@ export const shareFetch = handler({
     const fetched = mayFetch ? await fetch() : undefined;
     const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_TURN;
     const response = responseOf(session, fetched, acknowledged, context, broker);
-    if (hasManyResults) await broker.scheduler.slices().pause();
+    if (hasManyResults) await broker.timeBudget.slices().pause();
     return response;
   },
 
@@ -160,7 +160,7 @@ async function fetchAll(
       // early to those would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
       if (fetched.size % ERRORS_PER_TURN !== 0) continue;
-      await broker.scheduler.slices().pause();
+      await broker.timeBudget.slices().pause();
       // Leave the remaining partitions to the next fetch if the session has moved on in the meantime.
       if (!session.isOpen || session.epoch !== nextEpoch) return fetched;
     }

@@ -3,7 +3,7 @@ import type { describeConfigsRequest } from '../../../protocol/schema/32-describ
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -148,8 +148,8 @@ export interface ControllerContext {
   } | null;
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  /** The scheduler for work that could block the event loop for more than half a millisecond. */
-  readonly scheduler: Scheduler;
+  /** The time budget for work that could block the event loop for more than half a millisecond. */
+  readonly timeBudget: TimeBudget;
   /** The sandbox in which client-supplied regular expressions are evaluated. */
   readonly sandbox: Sandbox;
   readonly logger: Logger;
@@ -192,7 +192,7 @@ export interface ControllerContext {
 /** The components needed to serve any request, regardless of its handler. */
 export type ServingContext = Pick<
   ControllerContext,
-  'listenerType' | 'authorizer' | 'quotas' | 'audit' | 'clock' | 'scheduler' | 'buffers' | 'logger' | 'warnings'
+  'listenerType' | 'authorizer' | 'quotas' | 'audit' | 'clock' | 'timeBudget' | 'buffers' | 'logger' | 'warnings'
 >;
 
 /** The components available to handlers on a broker listener. */

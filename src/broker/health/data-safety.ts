@@ -1,6 +1,6 @@
 /** Reports incidents in which this broker lost, or nearly lost, acknowledged records (ADR 0085). */
 import { basename } from 'node:path';
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../common/collections/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';

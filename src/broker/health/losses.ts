@@ -1,5 +1,5 @@
 /** The broker's side of `samsa cluster accept-loss` (ADR 0160). */
-import { type LossReport, NO_PARTITION } from '../../../protocol/broker-reports.ts';
+import { type LossReport, NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';

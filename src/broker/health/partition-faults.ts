@@ -2,8 +2,9 @@
  * Finds the partitions that this broker cannot serve. `/health`, the metrics, the findings of `samsa cluster`,
  * `samsa doctor` and the console, and `samsa cluster accept-loss` all read this one list (ADR 0160).
  */
-import type { Finding } from '../../../protocol/broker-reports.ts';
+
 import { NO_LEADER } from '../../../protocol/constants.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { CAUSES } from '../../admin/health/root-causes.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';

@@ -1,4 +1,4 @@
-import { MAX_FAILING_TOPICS, type TierReport } from '../../../protocol/broker-reports.ts';
+import { MAX_FAILING_TOPICS, type TierReport } from '../../../protocol/samsa/broker-reports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Tier } from '../tier/tier.ts';
 

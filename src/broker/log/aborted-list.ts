@@ -6,7 +6,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, MAGIC, PRODUCER_ID } from '../../../protocol/records/layout.ts';
 import { copyOf } from '../../../protocol/wire/copy.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import { baseOffsetAt, checkedSizeAt, cutBatches } from './segments/batch-walk.ts';
@@ -28,11 +28,11 @@ export class AbortedSearch {
   readonly #inTurn: InTurn;
 
   /** @param from the offset at which the read starts */
-  constructor(from: number, { client = '', isAbandoned }: ReadLimits, scheduler: Scheduler, collect: Collect) {
+  constructor(from: number, { client = '', isAbandoned }: ReadLimits, timeBudget: TimeBudget, collect: Collect) {
     this.#from = from;
     this.#collect = collect;
     this.#inTurn = (step) =>
-      scheduler.call(client, () => {
+      timeBudget.call(client, () => {
         if (isAbandoned?.() === true) throw abandoned();
         return step();
       });

@@ -1,5 +1,5 @@
-import type { MirrorTopicState } from '../../../protocol/mirror.ts';
 import { type CompressionType, DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
+import type { MirrorTopicState } from '../../../protocol/samsa/mirror.ts';
 
 /** The log config of a topic. Times are in ms, sizes in bytes. */
 export interface LogConfig {

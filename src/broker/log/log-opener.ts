@@ -7,7 +7,7 @@ import { basename } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { BytePool } from '../../common/async/byte-pool.ts';
-import { Scheduler } from '../../common/async/scheduler.ts';
+import { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -65,7 +65,7 @@ const SHORTAGE =
 export class LogOpener {
   readonly #options: LogOpenerOptions;
   readonly #tailBudget: TailBudget;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #preparedMemory = new BytePool(PREPARED_BYTES);
   readonly #indexCache = new IndexCache();
   readonly #openFiles: OpenFiles;
@@ -74,7 +74,7 @@ export class LogOpener {
 
   constructor(options: LogOpenerOptions) {
     this.#options = options;
-    this.#scheduler = options.scheduler ?? new Scheduler(options.clock);
+    this.#timeBudget = options.timeBudget ?? new TimeBudget(options.clock);
     this.#tailBudget = new TailBudget(undefined, undefined, options.buffers);
     // Use at most half of the file descriptors, leaving the rest for sockets and briefly opened files.
     const maxOpenFiles = Math.floor(options.fs.maxDescriptors / 2);
@@ -147,7 +147,7 @@ export class LogOpener {
       logger,
       random,
       executor,
-      scheduler: this.#scheduler,
+      timeBudget: this.#timeBudget,
       preparedMemory: this.#preparedMemory,
       isNew,
       recoveryPoint: home.recoveryPoint(topicPartition),

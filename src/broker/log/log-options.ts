@@ -1,7 +1,7 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BytePool } from '../../common/async/byte-pool.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -28,8 +28,8 @@ export interface LogOptions {
   readonly random?: Random;
   /** Compresses and decompresses large batches. By default, this runs on the event loop. */
   readonly executor?: Executor;
-  /** The scheduler of the event loop. Default: one for this log. */
-  readonly scheduler?: Scheduler;
+  /** The event loop's time budget. Default: one for this log. */
+  readonly timeBudget?: TimeBudget;
   /** See `PreparationOptions.memory`. Default: no limit. */
   readonly preparedMemory?: BytePool;
   /**

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { isCheapToWalk, runElsewhere, tryHere } from '../../common/records/decompression.ts';
@@ -38,7 +38,7 @@ export class LogReader {
   readonly #log: LogState;
   readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #onCorruption: (offset: number) => void;
 
   /** @param executor searches large batches; without it, the search runs on the event loop */
@@ -46,13 +46,13 @@ export class LogReader {
     log: LogState,
     requireRemote: () => RemotePart,
     executor: Executor | undefined,
-    scheduler: Scheduler,
+    timeBudget: TimeBudget,
     onCorruption: (offset: number) => void,
   ) {
     this.#log = log;
     this.#requireRemote = requireRemote;
     this.#executor = executor;
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
     this.#onCorruption = onCorruption;
   }
 
@@ -210,7 +210,7 @@ export class LogReader {
   }
 
   #abortedSearch(offset: number, limits: ReadLimits): AbortedSearch {
-    return new AbortedSearch(offset, limits, this.#scheduler, async (from, to, into) => {
+    return new AbortedSearch(offset, limits, this.#timeBudget, async (from, to, into) => {
       const { segments } = this.#log;
       await this.#orFail(collectAborted(segments.values(segments.floor(from)?.[0]), from, to, into));
       // If the log was deleted while the search waited, its indexes may have been gone.
@@ -294,7 +294,7 @@ export class LogReader {
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
     if (this.#executor === undefined || isCheapToWalk(batch))
       return timeLookup.run(input, maxDecompressedBatchBytes).found;
-    const here = this.#scheduler.try(() => tryHere(timeLookup, input));
+    const here = this.#timeBudget.try(() => tryHere(timeLookup, input));
     if (here !== undefined) return here.found;
     try {
       return (await runElsewhere(timeLookup, input, this.#executor, maxDecompressedBatchBytes, requester)).found;

@@ -6,10 +6,10 @@ import assert from 'node:assert';
 import { setMaxListeners } from 'node:events';
 import { basename, dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
-import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
+import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
-import { Scheduler } from '../../common/async/scheduler.ts';
+import { TimeBudget } from '../../common/async/time-budget.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { IntegerSet } from '../../common/collections/safe-keys.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
@@ -78,7 +78,7 @@ export class LogState {
   #largeSnapshotWrite: Promise<unknown> | undefined;
   #closeController: AbortController | undefined;
   readonly #flushes = new Mutex();
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
   /** Whether everything needed for a clean shutdown has been written. */
   #isComplete = false;
@@ -101,7 +101,7 @@ export class LogState {
     const { topic, partition } = options.topicPartition;
     this.name = partitionName({ topic, partition });
     this.#options = options;
-    this.scheduler = options.scheduler ?? new Scheduler(options.clock);
+    this.timeBudget = options.timeBudget ?? new TimeBudget(options.clock);
     const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
     this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced, options.isNew === true);
     this.storage = storage;

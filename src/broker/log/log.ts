@@ -4,9 +4,9 @@
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { MirrorOperation } from '../../../protocol/mirror.ts';
+import type { MirrorOperation } from '../../../protocol/samsa/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import type { Requester } from '../../common/platform/workers/executor.ts';
 import {
@@ -59,7 +59,7 @@ export class Log {
   readonly #options: LogOptions;
   readonly #state: LogState;
   readonly #appender: Appender;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly #reader: LogReader;
   readonly #shortener: LogShortener;
   readonly #queue: WorkQueue<PendingAppend>;
@@ -88,12 +88,12 @@ export class Log {
     this.hasLostRecords = loaded.hasLostRecords;
     this.wasFlushedAtStartup = loaded.rewrittenBytes >= Math.min(LARGE_REWRITE_BYTES, options.config.segmentBytes);
     this.#state = new LogState(options, loaded);
-    this.scheduler = this.#state.scheduler;
+    this.timeBudget = this.#state.timeBudget;
     this.#reader = new LogReader(
       this.#state,
       () => this.tiered.requireRemote(),
       options.executor,
-      this.scheduler,
+      this.timeBudget,
       (offset) => this.reportCorruption(offset),
     );
     this.#shortener = new LogShortener(this.#state, options);
@@ -344,7 +344,7 @@ export class Log {
     if (executor === undefined || !(isLate || mayNeedPreparation(records, config))) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
     const { client = '' } = listener;
-    return Preparation.begin(input, { executor, scheduler: this.scheduler, memory, client }, isLate);
+    return Preparation.begin(input, { executor, timeBudget: this.timeBudget, memory, client }, isLate);
   }
 
   // Reading

@@ -1,6 +1,6 @@
 /** Derives the facts of an open log's `Manifest` from its state, and stores them when they have changed. */
 import { Mutex } from '../../common/async/mutex.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
@@ -14,7 +14,7 @@ interface KeptLog extends LogHead {
   readonly active: Segment;
   readonly logEndOffset: number;
   readonly head: MissingHead;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   endOffsetOf(segment: Segment): number;
   isSealedAndFlushed(segment: Segment): boolean;
   flushTo(offset: number): Promise<void>;
@@ -89,7 +89,7 @@ export class ManifestKeeper {
       return facts === undefined || this.#manifest!.writeOrWithdraw(facts);
     };
     // Each save visits all segments, but does no I/O if nothing has changed, so a backlog of them would never yield.
-    return this.#writes.run(() => this.#log.scheduler.call('manifests', save));
+    return this.#writes.run(() => this.#log.timeBudget.call('manifests', save));
   }
 
   /** Stores the facts for a clean shutdown, through `batch` if there is one. */

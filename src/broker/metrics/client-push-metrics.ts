@@ -1,6 +1,6 @@
 /** Converts pushed client metrics (KIP-714) to metric families. */
 
-import type { Slices } from '../../common/async/scheduler.ts';
+import type { Slices } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { MetricFamily, Sample } from '../../common/metrics/metric-family.ts';
 import type { ClientSample } from './client-metric-totals.ts';

@@ -1,4 +1,4 @@
-import { FINDING_CODES } from '../../../protocol/diagnostics.ts';
+import { FINDING_CODES } from '../../../protocol/samsa/diagnostics.ts';
 import { gauge, type MetricFamily } from '../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 

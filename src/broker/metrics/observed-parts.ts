@@ -1,5 +1,5 @@
-import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
-import type { Slices } from '../../common/async/scheduler.ts';
+import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
+import type { Slices } from '../../common/async/time-budget.ts';
 import type { Limits } from '../../common/metrics/limits.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../common/platform/clock.ts';

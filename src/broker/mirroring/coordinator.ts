@@ -3,8 +3,8 @@
  * and promotes the mirror on request. All of its state is in the metadata, so another broker can take over at any time.
  */
 
-import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
@@ -17,7 +17,7 @@ import { deleteLedger } from '../../admin/mirror/ledger.ts';
 import { MetadataSync, reasonOf, type SyncResult } from '../../admin/mirror/metadata-sync.ts';
 import { gapsOf, type MirrorTopic, promoteTopics } from '../../admin/mirror/mirror-topics.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorKey, mirrorTopicState } from '../../common/config/mirror-keys.ts';

@@ -19,9 +19,9 @@ import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
 import { MAX_GAPS } from '../../admin/mirror/mirror-topics.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../../client/configs.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
+import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
@@ -259,7 +259,7 @@ export class MirrorFetcher {
       for (const each of partitions) responses.set(`${topic || topicId} ${each.partitionIndex}`, each);
     }
     this.#count([...responses.values()].reduce((sum, { records }) => sum + (records?.length ?? 0), 0));
-    const slices = this.#ports.scheduler.slices().begin();
+    const slices = this.#ports.timeBudget.slices().begin();
     for (const [copy, { fetchOffset }] of requested) {
       const { topic, partition } = copy.partition.topicPartition;
       const found = responses.get(`${topic} ${partition}`) ?? responses.get(`${copy.sourceTopicId} ${partition}`);

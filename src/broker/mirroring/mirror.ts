@@ -3,7 +3,7 @@
  * as the mirror's coordinator.
  */
 
-import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
+import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { coordinatorToken } from '../../common/config/mirror-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';

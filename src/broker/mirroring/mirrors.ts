@@ -1,6 +1,7 @@
 /** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
-import type { MirrorReport, PromotionAccount } from '../../../protocol/broker-reports.ts';
+
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import { mirrorFields } from '../../common/config/mirror-keys.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { Mirror } from './mirror.ts';

@@ -3,9 +3,9 @@
  * offset, so a new leader resumes without any stored state.
  */
 
-import { checkSourceBatch, mirrorAppends } from '../../../protocol/mirror.ts';
 import { allBatches, type BatchView, batches as batchesIn } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import { checkSourceBatch, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { deletedBefore } from '../../admin/copy/account.ts';
 import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -55,7 +55,7 @@ export class PartitionCopy {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #buffers: BrokerPorts['buffers'];
-  readonly #scheduler: BrokerPorts['scheduler'];
+  readonly #timeBudget: BrokerPorts['timeBudget'];
   readonly #losses: Losses;
   readonly #closing: AbortSignal;
   #leader: SourceLeader | undefined;
@@ -76,7 +76,7 @@ export class PartitionCopy {
   constructor(
     partition: Partition,
     sourceTopicId: string,
-    { clock, loggers, buffers, scheduler }: BrokerPorts,
+    { clock, loggers, buffers, timeBudget }: BrokerPorts,
     losses: Losses,
     closing: AbortSignal,
   ) {
@@ -88,7 +88,7 @@ export class PartitionCopy {
     this.#clock = clock;
     this.#logger = loggers.named('samsa.replication');
     this.#buffers = buffers;
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
   }
 
   /** The partition's leader in the source; undefined until it has been looked up. */
@@ -244,7 +244,7 @@ export class PartitionCopy {
   async #abortInGap(from: number, to: number): Promise<number> {
     const { log } = this.partition;
     const end = Math.min(to, from + log.producers.ongoingCount);
-    const slices = this.#scheduler.slices().begin();
+    const slices = this.#timeBudget.slices().begin();
     let offset = from;
     while (offset < end && this.isCurrent) {
       const markers = abortMarkers(log.producers, offset, this.#clock.now(), end - offset);

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
-import { type ClientConfig, clientConfig } from '../../client/client-config.ts';
+import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
 import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { parsePropertiesFile } from '../config/sources/properties-file.ts';
 import { openClient } from '../peers/admin-client.ts';

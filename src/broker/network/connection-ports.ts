@@ -1,4 +1,4 @@
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
 import type { NetLimits } from '../../common/net/limits.ts';
@@ -16,7 +16,7 @@ export interface ConnectionPorts {
   readonly nodeMemory: RequestMemory;
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   /**
    * The read buffer that all connections share. Its contents are copied out before the next read. The remainder of a
    * large frame bypasses this buffer and is read directly into the frame's own buffer.

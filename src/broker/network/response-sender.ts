@@ -41,8 +41,8 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   #state: 'open' | 'corked' | 'closed' = 'open';
 
   constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
-    const { limits, buffers, scheduler, clock } = ports;
-    this.#writer = new ResponseWriter(socket, buffers, scheduler, this);
+    const { limits, buffers, timeBudget, clock } = ports;
+    this.#writer = new ResponseWriter(socket, buffers, timeBudget, this);
     this.#pause = new QuotaPause(clock, () => listener.scheduleTurn());
     this.#limits = limits;
     this.#listener = listener;

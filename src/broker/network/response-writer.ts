@@ -4,7 +4,7 @@
  * chunk. Large in-memory parts are also spread over several event loop turns.
  */
 import type { FileRegion, MessagePart } from '../../../protocol/wire/message-part.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
@@ -47,7 +47,7 @@ export class ResponseWriter {
   readonly acceptsFileRegions: boolean;
   readonly #socket: Socket;
   readonly #buffers: BufferPool;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #listener: WriterListener;
   /** The queued parts, starting with the first one that has not been fully sent. */
   readonly #waiting = new Ring<Waiting>();
@@ -59,11 +59,11 @@ export class ResponseWriter {
   #isClosed = false;
   #whenEnded: (() => void) | undefined;
 
-  constructor(socket: Socket, buffers: BufferPool, scheduler: Scheduler, listener: WriterListener) {
+  constructor(socket: Socket, buffers: BufferPool, timeBudget: TimeBudget, listener: WriterListener) {
     this.acceptsFileRegions = descriptorOf(socket) >= 0;
     this.#socket = socket;
     this.#buffers = buffers;
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
     this.#listener = listener;
   }
 
@@ -107,7 +107,7 @@ export class ResponseWriter {
 
   #sendLater(): void {
     this.#isSending = true;
-    this.#scheduler.wait('files', this.#send);
+    this.#timeBudget.wait('files', this.#send);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { Scheduler } from '../../common/async/scheduler.ts';
+import { TimeBudget } from '../../common/async/time-budget.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { BoundListener, FrameHandler, ListenerConfig } from '../../common/net/connection.ts';
@@ -34,8 +34,8 @@ export interface SocketServerOptions {
   readonly maxDescriptors?: number;
   /** Buffer pool for large frames. Request handlers may release the buffers. */
   readonly buffers?: BufferPool;
-  /** The scheduler that shares event loop time among connections. By default, the server creates its own. */
-  readonly scheduler?: Scheduler;
+  /** Shares event loop time among connections. By default, the server creates its own. */
+  readonly timeBudget?: TimeBudget;
   readonly clock: Clock;
   readonly network: Network;
   readonly logger: Logger;
@@ -111,7 +111,7 @@ export class SocketServer {
       addressThrottleMs,
       maxDescriptors,
     });
-    const { buffers = new BufferPool(), scheduler = new Scheduler(clock) } = options;
+    const { buffers = new BufferPool(), timeBudget = new TimeBudget(clock) } = options;
     const { queuedMaxRequestBytes, socketRequestMaxBytes } = limits;
     const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
     const memoryOptions = {
@@ -123,7 +123,7 @@ export class SocketServer {
       handler,
       limits,
       buffers,
-      scheduler,
+      timeBudget,
       clock,
       logger,
       warnings: new RepeatedWarnings(clock),

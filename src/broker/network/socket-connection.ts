@@ -1,8 +1,8 @@
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
-import { TURN_MS } from '../../common/async/scheduler.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
+import { TURN_MS } from '../../common/async/time-budget.ts';
 import type { Connection, FrameHandler, ListenerConfig, SecurityProtocol } from '../../common/net/connection.ts';
 import { mismatch, type OtherProtocol, refusalFor } from '../../common/net/other-protocols.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -131,7 +131,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   // Requests
 
   beginTurn(): void {
-    this.#lastActiveMs = this.#ports.scheduler.begin();
+    this.#lastActiveMs = this.#ports.timeBudget.begin();
   }
 
   /** Starts requests, sends responses, and decides whether to continue reading. */
@@ -211,7 +211,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   #yield(): void {
     if (this.#reader.state === 'yielding') return;
     this.#reader.pause('yielding');
-    this.#ports.scheduler.wait('long', () => {
+    this.#ports.timeBudget.wait('long', () => {
       if (this.#isOver) return;
       this.#reader.pause('blocked');
       this.beginTurn();

@@ -1,10 +1,10 @@
 /** A running broker. See `open-broker.ts` for the startup sequence. */
 
-import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
+import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { RunningParts } from '../../common/async/running-parts.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Limits } from '../../common/metrics/limits.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
@@ -53,7 +53,7 @@ export class Broker {
   readonly replicas: ReplicaManager;
   readonly diagnostics: Pick<Diagnostics, 'findings' | 'suspicions' | 'clients' | 'reset'>;
   readonly limits: Limits;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly executor: Executor;
   readonly sandbox: Sandbox;
   readonly #opened: OpenBroker;
@@ -72,7 +72,7 @@ export class Broker {
     this.certificates = parts.certificates;
     this.replicas = parts.replicas;
     this.diagnostics = opened.diagnostics;
-    this.scheduler = parts.scheduler;
+    this.timeBudget = parts.timeBudget;
     this.executor = node.ports.executor;
     this.sandbox = parts.sandbox;
     this.#opened = opened;
@@ -173,7 +173,7 @@ export class Broker {
       sockets,
       logins,
       diagnostics,
-      slices: this.scheduler.slices(),
+      slices: this.timeBudget.slices(),
     });
   }
 

@@ -5,7 +5,7 @@
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { RunningParts } from '../../common/async/running-parts.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
 import type { BoundListener } from '../../common/net/connection.ts';
@@ -74,8 +74,8 @@ export class ControllerNode {
     return this.#node.ports.sandbox;
   }
 
-  get scheduler(): Scheduler {
-    return this.#node.parts.scheduler;
+  get timeBudget(): TimeBudget {
+    return this.#node.parts.timeBudget;
   }
 
   get settings(): Settings {
@@ -106,7 +106,7 @@ export class ControllerNode {
       sockets,
       limits: this.#node.ports.limits,
       logins: controllers.logins,
-      slices: parts.scheduler.slices(),
+      slices: parts.timeBudget.slices(),
       loopHolds: loopWatch?.holds ?? new Map(),
     });
   }

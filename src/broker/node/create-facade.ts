@@ -1,10 +1,10 @@
 /** Adapts a running node to the interface in `facade.ts`. This module is loaded only when a service starts. */
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { buildBrokerConfig } from '../config/broker-config-builder.ts';
+import { connectionLimits, quotaWindows } from '../effective-config/component-options.ts';
 import { levelsOfRelease } from '../metadata/releases.ts';
 import { httpLogins } from '../security/sasl/mechanisms.ts';
 import { MetadataCredentials } from '../security/sasl/scram-credentials.ts';
-import { connectionLimits, quotaWindows } from '../settings/settings.ts';
 import type { Broker } from './broker.ts';
 import type { ControllerNode } from './controller-node.ts';
 import type { BrokerFacade, NodeFacade } from './facade.ts';
@@ -13,7 +13,7 @@ export function createFacade(node: Broker, config: BrokerConfig): BrokerFacade;
 export function createFacade(node: Broker | ControllerNode, config: BrokerConfig): NodeFacade;
 export function createFacade(node: Broker | ControllerNode, config: BrokerConfig): NodeFacade | BrokerFacade {
   const facade: NodeFacade = {
-    scheduler: node.scheduler,
+    timeBudget: node.timeBudget,
     executor: node.executor,
     sandbox: node.sandbox,
     settings: () => node.settings,

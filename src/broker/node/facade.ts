@@ -3,9 +3,9 @@
  * data through `localClient()`, so the same ACLs, quotas and validation apply as for Kafka clients. Add members only
  * for what the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
  */
-import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
+import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Windows } from '../../common/collections/sampled-rate.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Limits } from '../../common/metrics/limits.ts';
@@ -40,7 +40,7 @@ export type ServiceConfig = Pick<
 
 /** The interface that every node provides to services, including controller-only nodes. */
 export interface NodeFacade {
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly executor: Executor;
   readonly sandbox: Sandbox;
 

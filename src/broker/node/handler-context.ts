@@ -1,4 +1,4 @@
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
@@ -11,6 +11,7 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
+import type { ConfigView } from '../effective-config/config-view.ts';
 import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
@@ -31,14 +32,13 @@ import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
 import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
-import type { ConfigView } from '../settings/config-view.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 
 /** The components common to all node roles. */
 export interface NodeParts {
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly sandbox: Sandbox;
   readonly network: Network;
   readonly buffers: BufferPool;
@@ -96,7 +96,7 @@ type NewControllerContext = Pick<
   | 'listenerType'
   | 'logger'
   | 'quotas'
-  | 'scheduler'
+  | 'timeBudget'
   | 'servedApis'
   | 'supportedFeatures'
   | 'warnings'
@@ -104,7 +104,7 @@ type NewControllerContext = Pick<
 
 /** The context for the requests that a new controller handles before it belongs to a cluster. */
 export function newControllerContext(
-  { loggers, ...parts }: Pick<NodeParts, 'config' | 'clock' | 'scheduler' | 'buffers' | 'loggers'>,
+  { loggers, ...parts }: Pick<NodeParts, 'config' | 'clock' | 'timeBudget' | 'buffers' | 'loggers'>,
   self: QuorumDescription,
   { clusterId, servedApis }: { readonly clusterId: string } & Pick<Dispatching, 'servedApis'>,
 ): NewControllerContext {

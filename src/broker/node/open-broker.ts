@@ -4,7 +4,7 @@
  * arrive earlier are queued in order.
  */
 
-import type { ClientPorts } from '../../client/broker-connection.ts';
+import type { ClientPorts } from '../../client/connection/broker-connection.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -21,6 +21,8 @@ import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
 import type { Interceptor } from '../dispatch/dispatcher.ts';
 import { LocalClients } from '../dispatch/local-clients.ts';
 import type { RequestObserver } from '../dispatch/observation.ts';
+import { connectionLimits } from '../effective-config/component-options.ts';
+import { remoteMetadataTopic } from '../effective-config/coordinator-topics.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
@@ -33,8 +35,6 @@ import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
 import { ParkedRequests } from '../replication/parked-requests.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { remoteMetadataTopic } from '../settings/coordinator-topics.ts';
-import { connectionLimits } from '../settings/settings.ts';
 import { BrokerMetadata } from './broker-metadata.ts';
 import { advertisedEndpoints } from './listeners.ts';
 import { brokerApis, type NodeApis } from './node-apis.ts';
@@ -269,7 +269,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 }
 
 function openLocalClients(
-  { config, clock, random, network, scheduler, executor, loggers }: BrokerPorts,
+  { config, clock, random, network, timeBudget, executor, loggers }: BrokerPorts,
   { advertisedListeners, brokerClient, logs }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
@@ -284,7 +284,7 @@ function openLocalClients(
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
   const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
-  const ports = { clock, random, network, scheduler, tracing, excerptFor, onCorruption, onOversized };
+  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onCorruption, onOversized };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

@@ -11,6 +11,17 @@ import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import {
+  groupCoordinatorConfig,
+  shareCoordinatorConfig,
+  transactionCoordinatorConfig,
+} from '../effective-config/component-options.ts';
+import {
+  offsetsTopic,
+  scheduledMessagesTopic,
+  shareStateTopic,
+  transactionTopic,
+} from '../effective-config/coordinator-topics.ts';
 import type { SharePositions } from '../handlers/context.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -22,13 +33,6 @@ import { openTransactionalWrites, VerificationStats } from '../peers/transaction
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
-import {
-  offsetsTopic,
-  scheduledMessagesTopic,
-  shareStateTopic,
-  transactionTopic,
-} from '../settings/coordinator-topics.ts';
-import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from '../settings/settings.ts';
 import { openScheduler } from './open-scheduler.ts';
 
 export interface OpenCoordinators extends ReturnType<typeof openScheduler> {
@@ -62,7 +66,7 @@ export function openCoordinators(
   replicas: ReplicaManager,
   { brokerClient, producerIds, createInternalTopic }: Dependencies,
 ): OpenCoordinators {
-  const { config, view, loggers, clock, expiryClock, scheduler, random } = ports;
+  const { config, view, loggers, clock, expiryClock, timeBudget, random } = ports;
   const image = () => metadata.image();
   const verifications = new VerificationStats();
   const stopping = new AbortController();
@@ -81,7 +85,7 @@ export function openCoordinators(
   const shareWriteTimes = new TimeHistogram();
   const shareStates = new ShareCoordinator({
     clock,
-    scheduler,
+    timeBudget,
     image,
     writer,
     logger: loggers.named('samsa.coordinator.share'),
@@ -100,7 +104,7 @@ export function openCoordinators(
   const groups = new GroupCoordinator({
     clock,
     expiryClock,
-    scheduler,
+    timeBudget,
     image,
     random,
     writer,
@@ -117,7 +121,7 @@ export function openCoordinators(
   const transactions = new TransactionCoordinator({
     clock,
     expiryClock,
-    scheduler,
+    timeBudget,
     image,
     writer,
     producerIds,

@@ -15,12 +15,12 @@ export function openDiagnostics(
   tests: TestDiagnostics | undefined,
   running: RunningParts,
 ): Diagnostics {
-  const { config, scheduler, loggers, livenessClock } = ports;
+  const { config, timeBudget, loggers, livenessClock } = ports;
   const diagnostics = new Diagnostics(
     {
       config,
       clock: tests?.clock ?? livenessClock,
-      scheduler,
+      timeBudget,
       loggers,
       authorizer,
       image: () => metadata.image(),

@@ -5,6 +5,7 @@ import type { BoundListener, FrameHandler } from '../../common/net/connection.ts
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ControllerAddress } from '../config/quorum-config.ts';
+import { raftConfig, snapshotConfig } from '../effective-config/component-options.ts';
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
 import { MetadataNode } from '../metadata/metadata-node.ts';
@@ -15,7 +16,6 @@ import { QuorumNetwork } from '../peers/quorum-network.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { VoterEndpoint } from '../raft/messages.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
-import { raftConfig, snapshotConfig } from '../settings/settings.ts';
 import { controllerEndpoints } from './listeners.ts';
 
 export interface ClusterMember {

@@ -6,7 +6,7 @@
 import { getHeapStatistics } from 'node:v8';
 import packageJson from '../../../package.json' with { type: 'json' };
 import type { RunningParts } from '../../common/async/running-parts.ts';
-import { Scheduler } from '../../common/async/scheduler.ts';
+import { TimeBudget } from '../../common/async/time-budget.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { TimerHeap } from '../../common/collections/timer-heap.ts';
@@ -30,6 +30,14 @@ import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { AuditLog } from '../dispatch/audit-log.ts';
 import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
 import { RequestStats } from '../dispatch/request-stats.ts';
+import {
+  connectionLimits,
+  netLimits,
+  netListeners,
+  quotaWindows,
+  whereHttpIs,
+} from '../effective-config/component-options.ts';
+import { ConfigView } from '../effective-config/config-view.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
@@ -47,8 +55,6 @@ import { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { ListenersTls } from '../security/listener-tls.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
-import { ConfigView } from '../settings/config-view.ts';
-import { connectionLimits, netLimits, netListeners, quotaWindows, whereHttpIs } from '../settings/settings.ts';
 import { DefaultExecutor } from './default-executor.ts';
 import type { NodeParts } from './handler-context.ts';
 import { listenersTls } from './listeners.ts';
@@ -164,7 +170,7 @@ export async function openNode(
   const stats = new RequestStats(clock);
   const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
   running.add('event loop monitor', () => loopWatch?.close());
-  const scheduler = new Scheduler(clock, (nowMs) => loopWatch?.turn(nowMs));
+  const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch?.turn(nowMs));
   const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({
     clock,
@@ -182,7 +188,7 @@ export async function openNode(
     clock,
     livenessClock,
     expiryClock,
-    scheduler,
+    timeBudget,
     random,
     network,
     nodeConnections,
@@ -202,7 +208,7 @@ export async function openNode(
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
     buffers,
-    scheduler,
+    timeBudget,
     clock: livenessClock,
     network,
     listeners: netListeners(config, tls?.current ?? new Map()),
@@ -240,7 +246,7 @@ export async function openNode(
   }
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
-  const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
+  const beforeMetadata = { config, clock, timeBudget, sandbox, network, buffers, view, loggers };
   const metadata = await openMetadata(ports, { logDirs: usableDirs, ignoresCase: locked.ignoresCase }, boundListeners, {
     signal,
     startServing: async (self, clusterId) => {

@@ -26,14 +26,14 @@ interface Dependencies {
 }
 
 export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, ...dependencies }: Dependencies) {
-  const { config, view, clock, expiryClock, scheduler, buffers, loggers, random } = ports;
+  const { config, view, clock, expiryClock, timeBudget, buffers, loggers, random } = ports;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
   const messageScheduler = new MessageScheduler({
     ...dependencies,
     clock,
     expiryClock,
-    scheduler,
+    timeBudget,
     buffers,
     logger,
     random,
@@ -47,7 +47,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
   ports.limits.watch('delayed-bytes', () => messageScheduler.usage('bytes'));
   const schedulerClient = new SchedulerClient({
     clock,
-    scheduler,
+    timeBudget,
     image: dependencies.image,
     createTopic,
     partitionFor: (key) => messageScheduler.partitionFor(key),

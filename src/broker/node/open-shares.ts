@@ -62,7 +62,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats,
-      turns: ports.scheduler,
+      turns: ports.timeBudget,
     },
   });
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));

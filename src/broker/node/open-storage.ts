@@ -120,7 +120,7 @@ export async function openStorage(
 }
 
 function openLogs(
-  { config, view, loggers, fs, clock, expiryClock, random, executor, scheduler, buffers, diskSpaces }: BrokerPorts,
+  { config, view, loggers, fs, clock, expiryClock, random, executor, timeBudget, buffers, diskSpaces }: BrokerPorts,
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
@@ -132,7 +132,7 @@ function openLogs(
     expiryClock,
     random,
     executor,
-    scheduler,
+    timeBudget,
     buffers,
     diskSpaces,
     dirs: config.logDirs,

@@ -2,15 +2,16 @@
  * Helpers for cluster-wide background tasks, which one broker performs by acting as an ordinary Kafka client (ADR
  * 0062).
  */
-import { type ClientConfig, clientConfig } from '../../client/client-config.ts';
+
 import { Cluster } from '../../client/cluster.ts';
+import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
 import { type Excerpt, excerptsBy, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 
 /** Opens a Kafka client that runs in the broker. It decompresses in worker threads, and shares the event loop. */
 export function openClient(
-  { clock, random, network, scheduler, executor, config: broker }: BrokerPorts,
+  { clock, random, network, timeBudget, executor, config: broker }: BrokerPorts,
   config: ClientConfig,
   open?: ConstructorParameters<typeof Cluster>[2],
 ): Cluster {
@@ -18,7 +19,7 @@ export function openClient(
   const requester = { client: '', signal: new AbortController().signal };
   const excerpts = excerptsBy(executor, broker.samsaMaxDecompressedBatchBytes)(requester);
   const excerpt: Excerpt = (batch, limits) => excerpts(batch, { ...limits, maxRecordBytes: MAX_RECORD_BYTES });
-  return new Cluster(config, { clock, random, network, scheduler, excerpt }, open);
+  return new Cluster(config, { clock, random, network, timeBudget, excerpt }, open);
 }
 
 /** Opens a Kafka client that connects to this broker's own cluster, using the inter-broker listener and credentials. */

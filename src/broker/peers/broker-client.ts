@@ -1,9 +1,9 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { envelopeRequest } from '../../../protocol/schema/58-envelope.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
-import type { Api } from '../../client/broker-connection.ts';
-import type { Address } from '../../client/client-config.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { Api } from '../../client/connection/broker-connection.ts';
+import type { Address } from '../../client/connection/client-config.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';

@@ -16,7 +16,7 @@ import { CONTROLLER_REGISTRATION } from '../../../protocol/schema/70-controller-
 import { ASSIGN_REPLICAS_TO_DIRS } from '../../../protocol/schema/73-assign-replicas-to-dirs.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
-import type { Api } from '../../client/broker-connection.ts';
+import type { Api } from '../../client/connection/broker-connection.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';

@@ -1,8 +1,8 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
-import type { Api } from '../../client/broker-connection.ts';
-import type { Address } from '../../client/client-config.ts';
-import { type BrokerLink, ConnectionPool } from '../../client/connection-pool.ts';
+import type { Api } from '../../client/connection/broker-connection.ts';
+import type { Address } from '../../client/connection/client-config.ts';
+import { type BrokerLink, ConnectionPool } from '../../client/connection/connection-pool.ts';
 import { LocalLink } from '../../client/local/local-link.ts';
 import { LocalRequests } from '../../client/local/local-requests.ts';
 import { OWN_LISTENER } from '../../common/config/listeners.ts';

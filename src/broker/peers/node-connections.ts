@@ -3,9 +3,18 @@
  * certificate this node presents, and how it authenticates. The configs are the same as in Kafka.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../client/advice.ts';
-import { BrokerConnection, type ClientPorts, type ConnectionConfig } from '../../client/broker-connection.ts';
-import { type Address, ClientConfigError, type SaslCredentials, saslCredentials } from '../../client/client-config.ts';
+import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../client/connection/advice.ts';
+import {
+  BrokerConnection,
+  type ClientPorts,
+  type ConnectionConfig,
+} from '../../client/connection/broker-connection.ts';
+import {
+  type Address,
+  ClientConfigError,
+  type SaslCredentials,
+  saslCredentials,
+} from '../../client/connection/client-config.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { listenerPrefix } from '../../common/config/listener-values.ts';

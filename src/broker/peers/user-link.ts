@@ -6,8 +6,8 @@ import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
 import { ENVELOPE, type envelopeRequest } from '../../../protocol/schema/58-envelope.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
-import type { Api, SendOptions } from '../../client/broker-connection.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { Api, SendOptions } from '../../client/connection/broker-connection.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { addressBytes } from '../../common/platform/network/ip-address.ts';
 import { encodePrincipal, type Principal } from '../../common/security/principal.ts';
 

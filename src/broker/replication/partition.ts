@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { isBeingRestored, type MirrorOperation } from '../../../protocol/mirror.ts';
+import { isBeingRestored, type MirrorOperation } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type {
   AppendInfo,

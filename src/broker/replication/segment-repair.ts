@@ -2,9 +2,10 @@
  * Verifies sealed segments, and overwrites corrupt ranges with the same batches from another replica or from remote
  * storage. Offsets and positions do not change, so the replica keeps its role and its indexes (ADR 0087).
  */
-import type { Finding } from '../../../protocol/broker-reports.ts';
+
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';

@@ -3,7 +3,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type Record } from '../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { isScheduleHeader } from '../../../protocol/scheduling.ts';
+import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { inlineRecords } from '../../common/records/inline.ts';

@@ -11,7 +11,7 @@ import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/erro
 import { BATCH_HEADER_BYTES, type BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { incrementSequence } from '../../../protocol/records/record.ts';
-import { scheduleId } from '../../../protocol/scheduling.ts';
+import { scheduleId } from '../../../protocol/samsa/scheduling.ts';
 import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';

@@ -6,9 +6,9 @@
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn } from '../../common/async/sleep.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
@@ -50,7 +50,7 @@ export interface MessageSchedulerOptions
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
   readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly logger: Logger;
   readonly random: Random;
   readonly numPartitions: () => number;
@@ -82,7 +82,7 @@ export class MessageScheduler implements Coordinator {
   #mayBeginUpkeep = true;
 
   constructor(options: MessageSchedulerOptions) {
-    const { writer, clock, scheduler, image, logger } = options;
+    const { writer, clock, timeBudget, image, logger } = options;
     this.#options = options;
     this.#upkeep = new BackgroundTasks(clock, logger);
     this.#runtime = new CoordinatorRuntime({
@@ -91,7 +91,7 @@ export class MessageScheduler implements Coordinator {
       buildShard: (ports) => this.#buildShard(ports),
       writer,
       clock,
-      scheduler,
+      timeBudget,
       image,
       logger,
       appendLingerMs: -1,
@@ -227,7 +227,7 @@ export class MessageScheduler implements Coordinator {
     const commits: Promise<number>[] = [];
     let hasFailed = false;
     while (!scheduling.isDone && !hasFailed) {
-      await this.#options.scheduler.slices().pause();
+      await this.#options.timeBudget.slices().pause();
       await new Promise<void>((resolve) => {
         commits.push(write(resolve));
         commits.at(-1)!.catch(() => {
@@ -303,7 +303,7 @@ export class MessageScheduler implements Coordinator {
         dueClock,
         permits: this.#permits,
         largePermits: this.#largePermits,
-        inTurn: (work) => this.#options.scheduler.call('', work),
+        inTurn: (work) => this.#options.timeBudget.call('', work),
         stats: this.stats,
       },
     );

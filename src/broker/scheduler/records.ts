@@ -12,7 +12,7 @@ import {
   SchedulerRecordType,
   schedulerSchema,
   targetFields,
-} from '../../../protocol/scheduler-log.ts';
+} from '../../../protocol/samsa/scheduler-log.ts';
 import { array, bool, bytes, type Decoded, int16, int32, int64, string } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';

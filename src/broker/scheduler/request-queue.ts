@@ -1,7 +1,7 @@
 /** Limits the time and memory that clients' requests to the message scheduler take at once (ADR 0126). */
 import { BatchView } from '../../../protocol/records/batch.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SchedulerRequest } from './records.ts';
 
 /**
@@ -20,13 +20,13 @@ const ALL_LARGE_BYTES = 8 * 1024 ** 2;
 type Queued = Pick<SchedulerRequest, 'owner' | 'batch'> & Partial<Pick<SchedulerRequest, 'transactionalId'>>;
 
 export class RequestQueue {
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   /** Keyed by scheduler partition and owner. */
   readonly #windows = new Semaphore({ perKey: WINDOW_BYTES });
   readonly #large = new Semaphore({ total: ALL_LARGE_BYTES });
 
-  constructor(scheduler: Scheduler) {
-    this.#scheduler = scheduler;
+  constructor(timeBudget: TimeBudget) {
+    this.#timeBudget = timeBudget;
   }
 
   /** Calls `work` once the owner's earlier requests for the partition have started, and have left room for this one. */
@@ -42,7 +42,7 @@ export class RequestQueue {
    * request is retried.
    */
   attempt<T>({ owner, batch }: Queued, send: () => Promise<T>): Promise<T> {
-    const inTurn = () => this.#scheduler.call(owner, send);
+    const inTurn = () => this.#timeBudget.call(owner, send);
     return batch && batch.length > LARGE_BYTES ? this.#large.run('', inTurn, { weight: batch.length }) : inTurn();
   }
 }

@@ -7,9 +7,9 @@ import { setMaxListeners } from 'node:events';
 import { ErrorCode, errorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { produce } from '../../../protocol/produce.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -24,7 +24,7 @@ const COUNT_TIMEOUT_MS = 5_000;
 
 export interface SchedulerClientOptions {
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly partitionFor: (key: string) => number;
   readonly createTopic: () => Promise<void>;
@@ -62,7 +62,7 @@ export class SchedulerClient {
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
-    this.#queue = new RequestQueue(options.scheduler);
+    this.#queue = new RequestQueue(options.timeBudget);
     // Remove the listener limit, because every in-flight request adds an abort listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
   }

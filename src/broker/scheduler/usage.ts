@@ -1,6 +1,6 @@
 /** Counts pending messages by who scheduled them, and decides whether there is room for more (ADR 0126). */
 import { createHash } from 'node:crypto';
-import { SCHEDULER_SHARE } from '../../../protocol/scheduler-log.ts';
+import { SCHEDULER_SHARE } from '../../../protocol/samsa/scheduler-log.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 export interface Amount {

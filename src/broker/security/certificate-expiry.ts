@@ -3,7 +3,7 @@
  * `samsa doctor`.
  */
 import { X509Certificate } from 'node:crypto';
-import type { Finding } from '../../../protocol/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 

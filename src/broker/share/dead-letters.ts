@@ -12,7 +12,7 @@ import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../
 import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
-import { isScheduleHeader } from '../../../protocol/scheduling.ts';
+import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';

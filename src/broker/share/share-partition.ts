@@ -5,7 +5,7 @@
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
-import { retryTopicOf } from '../../../protocol/scheduling.ts';
+import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { redeliveryDelayMs } from '../config/share-group-config.ts';

@@ -1,6 +1,6 @@
 /** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
@@ -33,7 +33,7 @@ export interface SharePorts extends FetchPorts {
    * Every operation that passes over a window runs in this budget, under its group's owner. That keeps a group's
    * operations in order, and large windows from stalling the broker.
    */
-  readonly turns: Scheduler;
+  readonly turns: TimeBudget;
 }
 
 /** A share group with sessions or unfinished work on this broker. */

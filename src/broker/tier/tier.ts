@@ -3,8 +3,8 @@
  * to Kafka's `RemoteLogManager`.
  */
 import { setMaxListeners } from 'node:events';
-import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';

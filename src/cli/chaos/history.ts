@@ -1,5 +1,5 @@
 /** What an application has done in one run, according to the broker's trace. */
-import type { TracedRequest } from '../../../protocol/diagnostics.ts';
+import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 

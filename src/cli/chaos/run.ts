@@ -1,6 +1,7 @@
 /** One run of the application on a fresh broker, with the controls that a fault needs. */
-import type { TracedRequest } from '../../../protocol/diagnostics.ts';
+
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { codeOf } from '../../common/platform/failure.ts';

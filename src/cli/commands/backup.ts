@@ -7,7 +7,7 @@ import { takeBackup } from '../../admin/backup/backup.ts';
 import { listBackups as list, prune, verify } from '../../admin/backup/maintenance.ts';
 import { restore as restoreFrom } from '../../admin/backup/restore.ts';
 import type { TransferOptions } from '../../admin/backup/transfer.ts';
-import { parseTime } from '../../client/offset-spec.ts';
+import { parseTime } from '../../client/consume/offset-spec.ts';
 import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';

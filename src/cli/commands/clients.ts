@@ -1,8 +1,8 @@
 /** `samsa clients` and `samsa trace`: who is connected, and what they request. */
-import type { PartitionSummary, TracedRequest } from '../../../protocol/diagnostics.ts';
+import type { PartitionSummary, TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { connectedClients, readTrace } from '../../client/diagnostics.ts';
+import { connectedClients, readTrace } from '../../client/samsa/diagnostics.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
 import { plainValue } from '../../common/config/units.ts';

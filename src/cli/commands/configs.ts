@@ -3,8 +3,13 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { alterConfigs, type ConfigChange, type ConfigResource, describeConfigs } from '../../client/configs.ts';
 import { unknownTopic } from '../../client/errors.ts';
+import {
+  alterConfigs,
+  type ConfigChange,
+  type ConfigResource,
+  describeConfigs,
+} from '../../client/resources/configs.ts';
 import { byText } from './output.ts';
 import { parseConfig, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';

@@ -1,13 +1,13 @@
 /** Implements `samsa consume` and `samsa tail`, which print messages from topics. */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
+import { type OffsetSpec, resolveOffsets } from '../../client/consume/offset-spec.ts';
+import type { Isolation } from '../../client/consume/offsets.ts';
+import { PartitionReader, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { type OffsetSpec, resolveOffsets } from '../../client/offset-spec.ts';
-import type { Isolation } from '../../client/offsets.ts';
-import { PartitionReader, type ReadBatch } from '../../client/partition-reader.ts';
-import type { ValueFormat } from '../../services/http/json-values.ts';
-import { toJsonMessage } from '../../services/http/messages.ts';
+import type { ValueFormat } from '../../services/http/json/json-values.ts';
+import { toJsonMessage } from '../../services/http/messages/messages.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
 import { parseOffset, type Session, UsageError } from './session.ts';

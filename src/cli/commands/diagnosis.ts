@@ -3,10 +3,10 @@
  * address and then to every advertised address, and suggests a fix for each step that fails.
  */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
-import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { describeBrokers } from '../../admin/health/cluster-health.ts';
@@ -18,6 +18,7 @@ import { MIN_ISR, partitionFindings } from '../../admin/health/partition-health.
 import { reportedFindings, unlessSuperseded } from '../../admin/health/reported-findings.ts';
 import { byRootCause } from '../../admin/health/root-causes.ts';
 import { tierFindings } from '../../admin/tiers.ts';
+import { Cluster } from '../../client/cluster.ts';
 import {
   certificateAdvice,
   connectAdvice,
@@ -25,12 +26,11 @@ import {
   isCertificateError,
   isLocal,
   systemCode,
-} from '../../client/advice.ts';
-import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
-import type { Address, ClientConfig } from '../../client/client-config.ts';
-import { Cluster } from '../../client/cluster.ts';
-import { topicConfigs } from '../../client/configs.ts';
-import { applicationFindings } from '../../client/diagnostics.ts';
+} from '../../client/connection/advice.ts';
+import { BrokerConnection, type ClientPorts } from '../../client/connection/broker-connection.ts';
+import type { Address, ClientConfig } from '../../client/connection/client-config.ts';
+import { topicConfigs } from '../../client/resources/configs.ts';
+import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { count } from '../../common/collections/wording.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';

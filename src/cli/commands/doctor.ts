@@ -1,9 +1,9 @@
 /** `samsa doctor HOST:PORT`: diagnoses connections, the cluster and its applications, and suggests fixes. */
 
-import type { Finding } from '../../../protocol/broker-reports.ts';
-import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { isFailing } from '../../admin/health/root-causes.ts';
-import { ClientConfigError, parseAddress } from '../../client/client-config.ts';
+import { ClientConfigError, parseAddress } from '../../client/connection/client-config.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { systemRandom } from '../../common/platform/random.ts';

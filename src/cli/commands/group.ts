@@ -1,12 +1,12 @@
 /** `samsa group`: lists, describes and deletes groups, and resets their offsets. */
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { applicationFindings } from '../../client/diagnostics.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { moveOffsets, parseTopicSelection, planReset } from '../../client/groups/reset-offsets.ts';
+import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/collections/wording.ts';
 import { byText, type Output } from './output.ts';

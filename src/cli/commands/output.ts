@@ -1,8 +1,8 @@
 /** Prints results as aligned columns (coloured on a terminal) or as JSON. Control characters are escaped. */
 
 import { styleText } from 'node:util';
-import type { Finding } from '../../../protocol/broker-reports.ts';
-import type { ApplicationFinding } from '../../../protocol/diagnostics.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 

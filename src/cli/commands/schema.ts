@@ -4,8 +4,8 @@
  */
 import { extname } from 'node:path';
 import { text as streamText } from 'node:stream/consumers';
-import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
-import type { Reference } from '../../client/schema-content.ts';
+import { REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
+import type { Reference } from '../../client/schemas/schema-content.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';

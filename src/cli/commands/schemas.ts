@@ -5,7 +5,7 @@
 
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
-import { Scheduler } from '../../common/async/scheduler.ts';
+import { TimeBudget } from '../../common/async/time-budget.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
@@ -35,13 +35,13 @@ const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 export class Schemas {
   readonly #cluster: Cluster;
   readonly #topic: string;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   #registry: SchemaRegistry | undefined;
 
   constructor(cluster: Cluster, topic = SCHEMAS_TOPIC) {
     this.#cluster = cluster;
     this.#topic = topic;
-    this.#scheduler = new Scheduler(cluster.ports.clock);
+    this.#timeBudget = new TimeBudget(cluster.ports.clock);
   }
 
   /** Yields the messages in chunks, with schema-encoded keys and values replaced by JSON text. */
@@ -84,7 +84,7 @@ export class Schemas {
     // There is no need to close the sandbox, because its idle worker threads do not keep the process alive.
     this.#registry ??= new loaded.SchemaRegistry(
       this.#topic,
-      this.#scheduler,
+      this.#timeBudget,
       new DefaultSandbox(silentLogger),
       PIECE_BYTES,
     );

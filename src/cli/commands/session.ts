@@ -3,11 +3,11 @@
 import { readFileSync } from 'node:fs';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
-import { identifyProtocol, isCertificateError } from '../../client/advice.ts';
-import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
+import { identifyProtocol, isCertificateError } from '../../client/connection/advice.ts';
+import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
+import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
 import { isUnknownTopic } from '../../client/errors.ts';
-import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/offset-spec.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';

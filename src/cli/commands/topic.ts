@@ -12,9 +12,9 @@ import {
   type TopicChange,
 } from '../../admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { listOffsets } from '../../client/consume/offsets.ts';
 import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
-import { leadersBytes, sumOf } from '../../client/log-dirs.ts';
-import { listOffsets } from '../../client/offsets.ts';
+import { leadersBytes, sumOf } from '../../client/resources/log-dirs.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';

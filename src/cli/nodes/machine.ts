@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
-import { type Address, ClientConfigError, parseAddress } from '../../client/client-config.ts';
+import { type Address, ClientConfigError, parseAddress } from '../../client/connection/client-config.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort, isLoopback } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';

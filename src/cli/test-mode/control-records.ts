@@ -1,9 +1,9 @@
 /** Converts the records in control interface requests and responses. They use the same JSON format as the HTTP API. */
-import type { ConsumedMessage } from '../../client/consumed-message.ts';
+import type { ConsumedMessage } from '../../client/consume/consumed-message.ts';
 import { headerEntries, type Message } from '../../client/messages.ts';
-import { JsonText } from '../../services/http/json-text.ts';
-import type { JsonHeaders, JsonValue } from '../../services/http/json-values.ts';
-import { toJsonMessage, toMessage } from '../../services/http/messages.ts';
+import { JsonText } from '../../services/http/json/json-text.ts';
+import type { JsonHeaders, JsonValue } from '../../services/http/json/json-values.ts';
+import { toJsonMessage, toMessage } from '../../services/http/messages/messages.ts';
 import type { Fields } from './fields.ts';
 
 export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'];

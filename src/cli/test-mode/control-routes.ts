@@ -1,9 +1,9 @@
 /** The routes of the control interface (docs/test-mode.md). Each one calls a method of the embedded API. */
 
 import { codec, decodeWhole } from '../../../protocol/codec.ts';
-import type { FindingCode } from '../../../protocol/diagnostics.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
+import type { FindingCode } from '../../../protocol/samsa/diagnostics.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';

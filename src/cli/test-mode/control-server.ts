@@ -9,10 +9,10 @@ import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
-import { stringify } from '../../services/http/json-text.ts';
-import { isJsonValue } from '../../services/http/json-values.ts';
+import { stringify } from '../../services/http/json/json-text.ts';
+import { isJsonValue } from '../../services/http/json/json-values.ts';
+import { parseRequestJson } from '../../services/http/json/request-json.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
-import { parseRequestJson } from '../../services/http/request-json.ts';
 import { rejectBrowsers } from './browser-check.ts';
 import { Fields } from './fields.ts';
 

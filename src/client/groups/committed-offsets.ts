@@ -5,7 +5,7 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
 /** The last OffsetFetch version that takes a single group. */

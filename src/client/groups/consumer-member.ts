@@ -10,7 +10,7 @@ import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type CommitOptions, type Committer, commitOffsets, type OffsetToCommit } from './committed-offsets.ts';
 import {

@@ -13,7 +13,7 @@ import {
 } from '../../../protocol/schema/89-streams-group-describe.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import { errorOf } from '../errors.ts';
 import { readableAssignment, readSubscription } from './consumer-protocol.ts';
 

@@ -1,7 +1,7 @@
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
-import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../partition-reader.ts';
+import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../consume/partition-reader.ts';
 import { type CommitOptions, committedOffsets } from './committed-offsets.ts';
 import { GroupMember } from './group-member.ts';
 import { isMembershipLost } from './member-protocol.ts';

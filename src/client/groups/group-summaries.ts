@@ -1,8 +1,8 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
-import { listOffsetsOnce } from '../offsets.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
+import { listOffsetsOnce } from '../consume/offsets.ts';
 import { shareOffsetsOfGroups } from '../share/share-offsets.ts';
 import { type CommittedOffset, offsetsOfGroups } from './committed-offsets.ts';
 import { describeGroups, type Member } from './descriptions.ts';

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { type OffsetSpec, resolveOffsets } from '../offset-spec.ts';
+import { type OffsetSpec, resolveOffsets } from '../consume/offset-spec.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 

@@ -1,7 +1,7 @@
 /** Consumer lag in time: the age of the oldest message that a group has not consumed. */
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Cluster } from '../cluster.ts';
-import type { Position } from '../fetch.ts';
+import type { Position } from '../consume/fetch.ts';
 import { readAt } from '../share/dead-letter-log.ts';
 import type { Lag } from './groups.ts';
 

@@ -1,23 +1,23 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { type Attributes, type SpanKind, type Tracing, traced } from '../../common/platform/tracing.ts';
 import type { Excerpt } from '../../common/records/excerpt.ts';
-import type { ClientPorts } from '../broker-connection.ts';
-import { type Address, type ClientConfig, clientConfig } from '../client-config.ts';
 import { Cluster, type ClusterMetadata, type OpenBroker, type TopicMetadata } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
-import type { Delivery, ProduceOutcome } from '../delivery.ts';
+import type { ClientPorts } from '../connection/broker-connection.ts';
+import { type Address, type ClientConfig, clientConfig } from '../connection/client-config.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
+import type { Throttles } from '../connection/throttles.ts';
+import { type FetchedPartition, Fetcher, type FetchOptions } from '../consume/fetch.ts';
+import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
 import { requestError } from '../errors.ts';
-import { type FetchedPartition, Fetcher, type FetchOptions } from '../fetch.ts';
-import { IdempotentProducer } from '../idempotent-producer.ts';
 import type { Message } from '../messages.ts';
-import { type Isolation, listOffsetsOnce } from '../offsets.ts';
-import { type ProduceOptions, Producer } from '../producer.ts';
-import type { Throttles } from '../throttles.ts';
+import type { Delivery, ProduceOutcome } from '../produce/delivery.ts';
+import { IdempotentProducer } from '../produce/idempotent-producer.ts';
+import { type ProduceOptions, Producer } from '../produce/producer.ts';
 import {
   type CreatedTopic,
   type CreateTopicsOptions,
@@ -25,7 +25,7 @@ import {
   type DeletedTopic,
   deleteTopics,
   type NewTopic,
-} from '../topics.ts';
+} from '../resources/topics.ts';
 import { LocalLink } from './local-link.ts';
 import { type LocalApi, LocalRequests, type LocalRequestsOptions } from './local-requests.ts';
 
@@ -43,7 +43,7 @@ export interface LocalClientOptions
   /** The network used to connect to other brokers. Default: the operating system's network. */
   readonly network?: Network;
   readonly excerpt?: Excerpt;
-  readonly scheduler?: Scheduler;
+  readonly timeBudget?: TimeBudget;
   /** See `ClientPorts.throttles`. */
   readonly throttles?: Throttles;
   /** Receives spans for produce and fetch operations. */

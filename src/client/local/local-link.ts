@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../../protocol/schema/table.ts';
-import type { Api, SendOptions } from '../broker-connection.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { Api, SendOptions } from '../connection/broker-connection.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import type { LocalRequests } from './local-requests.ts';
 
 /** A link to the in-process broker, used instead of a network connection. */

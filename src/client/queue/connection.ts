@@ -8,7 +8,7 @@ import {
   clientConfig,
   parseAddresses,
   type SaslCredentials,
-} from '../client-config.ts';
+} from '../connection/client-config.ts';
 
 export const DEFAULT_CLIENT_ID = 'samsa-queue';
 

@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import { connectAdvice, isCertificateError, systemCode } from '../advice.ts';
-import type { ClientConfig } from '../client-config.ts';
+import { connectAdvice, isCertificateError, systemCode } from '../connection/advice.ts';
+import type { ClientConfig } from '../connection/client-config.ts';
 
 /** Converts any thrown value to an `Error`. */
 export function toError(failure: unknown): Error {

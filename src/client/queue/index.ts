@@ -9,7 +9,7 @@ import { Queue, type QueueOptions } from './queue.ts';
 
 export { KafkaError } from '../../../protocol/errors.ts';
 export type { Message } from '../messages.ts';
-export type { ProducedMessage } from '../produced-message.ts';
+export type { ProducedMessage } from '../produce/produced-message.ts';
 export type { DeadLetterOptions } from '../share/dead-letters.ts';
 export type { JobCounts } from '../share/job-counts.ts';
 export type { QueueSettings } from '../share/queue-settings.ts';

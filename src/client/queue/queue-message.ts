@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { type ConsumedMessage, toConsumed } from '../consumed-message.ts';
+import { type ConsumedMessage, toConsumed } from '../consume/consumed-message.ts';
 import type { StoredDeadLetter } from '../share/dead-letters.ts';
 import type { Delivery } from '../share/lock.ts';
 import { Reject } from './reject.ts';

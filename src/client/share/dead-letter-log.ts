@@ -17,11 +17,11 @@ import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
 import { QUEUE_MAX_OBJECTS } from '../../common/records/unpacker.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
+import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../consume/fetch.ts';
+import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
-import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../fetch.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../messages.ts';
-import { type Isolation, listOffsetsOnce } from '../offsets.ts';
+import { describeConfigs } from '../resources/configs.ts';
 import { contains, merged, type Range, without } from './offset-ranges.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 

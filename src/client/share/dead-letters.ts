@@ -8,11 +8,11 @@ import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import { shellCommand } from '../../common/collections/wording.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
+import type { Position } from '../consume/fetch.ts';
 import { requestError } from '../errors.ts';
-import type { Position } from '../fetch.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
-import { isLedBySamsa } from '../scheduling.ts';
-import { ensureTopic } from '../topics.ts';
+import { ensureTopic } from '../resources/topics.ts';
+import { isLedBySamsa } from '../samsa/scheduling.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';
 import {
   boundsOf,

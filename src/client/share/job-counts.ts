@@ -3,9 +3,9 @@ import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
 import { findGroup } from '../groups/groups.ts';
-import { scheduledCount } from '../scheduling.ts';
+import { describeConfigs } from '../resources/configs.ts';
+import { scheduledCount } from '../samsa/scheduling.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';

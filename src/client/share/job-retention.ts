@@ -2,8 +2,8 @@
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
-import { createTopic } from '../topics.ts';
+import { describeConfigs } from '../resources/configs.ts';
+import { createTopic } from '../resources/topics.ts';
 
 const KAFKA_DEFAULTS = [
   { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] },

@@ -2,13 +2,13 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { MAX_SCHEDULE_MS } from '../../../protocol/scheduling.ts';
+import { MAX_SCHEDULE_MS } from '../../../protocol/samsa/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
-import { alterConfigs, describeConfigs } from '../configs.ts';
+import type { Isolation } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
-import type { Isolation } from '../offsets.ts';
-import { createTopic } from '../topics.ts';
+import { alterConfigs, describeConfigs } from '../resources/configs.ts';
+import { createTopic } from '../resources/topics.ts';
 import { jobRetention } from './job-retention.ts';
 import { consumedTopics, isShareGroup } from './share-offsets.ts';
 

@@ -7,12 +7,12 @@ import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-descri
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
+import { groupByLeader } from '../consume/offsets.ts';
 import { errorOf, requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
-import { totalOf } from '../log-dirs.ts';
-import { groupByLeader } from '../offsets.ts';
-import { scheduledCount } from '../scheduling.ts';
+import { describeConfigs } from '../resources/configs.ts';
+import { totalOf } from '../resources/log-dirs.ts';
+import { scheduledCount } from '../samsa/scheduling.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import type { Range } from './offset-ranges.ts';

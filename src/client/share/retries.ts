@@ -8,8 +8,8 @@ import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Cluster } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
-import { Sender } from '../sender.ts';
+import { Sender } from '../produce/sender.ts';
+import { describeConfigs } from '../resources/configs.ts';
 import type { Delivery, Outcome } from './lock.ts';
 import { BACKOFF_MODE, CONFIG_OF, RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
 import {

@@ -1,11 +1,16 @@
 /** Manages a queue's retry topic, which holds the messages that are to be redelivered to that queue only (ADR 0098). */
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
+import {
+  isScheduleHeader,
+  RETRY_HEADERS,
+  RETRY_TOPIC_PREFIX,
+  retryTopicOf,
+} from '../../../protocol/samsa/scheduling.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
-import { deleteTopics, ensureTopic } from '../topics.ts';
+import { deleteTopics, ensureTopic } from '../resources/topics.ts';
 import { existingTopic } from './dead-letter-log.ts';
 import { jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';

@@ -8,8 +8,8 @@ import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
-import { isCertificateError } from '../advice.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
+import { isCertificateError } from '../connection/advice.ts';
 import { errorOf } from '../errors.ts';
 import { Backoff } from './backoff.ts';
 

@@ -13,7 +13,7 @@ import {
   type TopicPartition,
 } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { describeGroups } from '../groups/descriptions.ts';
 

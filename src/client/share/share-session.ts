@@ -16,7 +16,7 @@ import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { QUEUE_MAX_OBJECTS, Unpacker } from '../../common/records/unpacker.ts';
 import type { Cluster } from '../cluster.ts';
-import type { BrokerLink } from '../connection-pool.ts';
+import type { BrokerLink } from '../connection/connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, type Delivery, Lock } from './lock.ts';

@@ -3,13 +3,13 @@ import { TXN_OFFSET_COMMIT } from '../../../protocol/schema/28-txn-offset-commit
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Cluster } from '../cluster.ts';
-import type { ProduceOutcome } from '../delivery.ts';
+import { existing } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type Committer, committerFields, type OffsetToCommit, topicsToCommit } from '../groups/committed-offsets.ts';
-import type { IdempotentProducer } from '../idempotent-producer.ts';
 import type { Message } from '../messages.ts';
-import { existing } from '../offsets.ts';
-import { Producer } from '../producer.ts';
+import type { ProduceOutcome } from '../produce/delivery.ts';
+import type { IdempotentProducer } from '../produce/idempotent-producer.ts';
+import { Producer } from '../produce/producer.ts';
 
 /** The last TxnOffsetCommit version that identifies topics by name. */
 const TXN_OFFSET_COMMIT_VERSION = 5;

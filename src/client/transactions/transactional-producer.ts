@@ -2,7 +2,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
-import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-producer.ts';
+import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../produce/idempotent-producer.ts';
 import { Transaction } from './transaction.ts';
 
 /**

@@ -2,7 +2,7 @@
  * The config keys that store the state of mirrors (ADR 0093). Configs are used because Kafka's metadata records have no
  * other place for this state. Promoting a mirror removes all of these configs.
  */
-import type { MirrorTopicState } from '../../../protocol/mirror.ts';
+import type { MirrorTopicState } from '../../../protocol/samsa/mirror.ts';
 import type { ConfigKey } from './catalogue/key.ts';
 
 const PREFIX = 'samsa.mirror.';

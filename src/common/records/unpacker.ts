@@ -8,7 +8,7 @@ import { BatchView, batches } from '../../../protocol/records/batch.ts';
 import { withCodec } from '../../../protocol/records/builder.ts';
 import { COUNT } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import type { Scheduler, Slices } from '../async/scheduler.ts';
+import type { Slices, TimeBudget } from '../async/time-budget.ts';
 import { runToEnd } from '../platform/workers/executor.ts';
 import { type Excerpt, type ExcerptLimits, uncompressedBatch } from './excerpt.ts';
 import { OBJECT_BYTES } from './scan-budget.ts';
@@ -25,7 +25,7 @@ const MAX_TOO_LARGE = 4;
 
 interface UnpackerPorts {
   readonly excerpt?: Excerpt;
-  readonly scheduler?: Scheduler;
+  readonly timeBudget?: TimeBudget;
 }
 
 export class Unpacker {
@@ -39,9 +39,9 @@ export class Unpacker {
    * Without `ports.excerpt`, as in the CLI, whole batches are decompressed on the current thread.
    * @param maxObjects if set, about this many records and headers use up the budget
    */
-  constructor({ excerpt, scheduler }: UnpackerPorts, budgetBytes: number, maxObjects?: number) {
+  constructor({ excerpt, timeBudget }: UnpackerPorts, budgetBytes: number, maxObjects?: number) {
     this.#excerpt = excerpt;
-    this.#slices = scheduler?.slices().begin();
+    this.#slices = timeBudget?.slices().begin();
     this.#budgetBytes = budgetBytes;
     this.#maxObjects = maxObjects;
   }

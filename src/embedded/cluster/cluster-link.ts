@@ -2,20 +2,20 @@ import type { Decoded, Encodable, Message as MessageTable } from '../../../proto
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata, TopicMetadata } from '../../client/cluster.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
-import type { ProduceOutcome } from '../../client/delivery.ts';
-import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/fetch.ts';
-import { IdempotentProducer } from '../../client/idempotent-producer.ts';
+import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/consume/fetch.ts';
+import { type Isolation, listOffsets } from '../../client/consume/offsets.ts';
 import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
 import type { Message } from '../../client/messages.ts';
-import { type Isolation, listOffsets } from '../../client/offsets.ts';
-import { type ProduceOptions, Producer } from '../../client/producer.ts';
+import type { ProduceOutcome } from '../../client/produce/delivery.ts';
+import { IdempotentProducer } from '../../client/produce/idempotent-producer.ts';
+import { type ProduceOptions, Producer } from '../../client/produce/producer.ts';
 import {
   type CreatedTopic,
   createTopics,
   type DeletedTopic,
   deleteTopics,
   type NewTopic,
-} from '../../client/topics.ts';
+} from '../../client/resources/topics.ts';
 import type { EmbeddedLink } from '../link.ts';
 
 /**

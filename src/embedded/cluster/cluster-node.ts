@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { TestDiagnostics } from '../../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import type { BrokerLink } from '../../client/connection-pool.ts';
+import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { schemasOf } from '../../client/local/local-requests.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';

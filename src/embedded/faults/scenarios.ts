@@ -12,7 +12,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { findGroup, type Group } from '../../client/groups/groups.ts';
 import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
-import { IdempotentProducer } from '../../client/idempotent-producer.ts';
+import { IdempotentProducer } from '../../client/produce/idempotent-producer.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import type { FaultInjector } from './active-fault.ts';

@@ -1,6 +1,6 @@
 /** Decides which requests a fault selects, and explains why it has selected none. */
 
-import type { RequestSummary } from '../../../protocol/diagnostics.ts';
+import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { ServiceConfig } from '../../broker/node/facade.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -9,18 +9,18 @@ import type { ClientExecutor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
-import type { Idempotence } from './idempotence.ts';
-import type { MessageMemory } from './message-memory.ts';
+import type { MessageMemory } from './messages/message-memory.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
-import type { UnfinishedProduce } from './producers.ts';
+import type { Idempotence } from './produce/idempotence.ts';
+import type { UnfinishedProduce } from './produce/producers.ts';
 import type { Admitted } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
 export interface HttpContext {
   readonly config: ServiceConfig;
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly origins: Origins;

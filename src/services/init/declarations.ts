@@ -12,19 +12,19 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
+import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
-import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import type { createAcls } from '../../admin/acls.ts';
 import type { Message } from '../../client/messages.ts';
-import type { SchemaContent } from '../../client/schema-content.ts';
-import type { NewTopic } from '../../client/topics.ts';
+import type { NewTopic } from '../../client/resources/topics.ts';
+import type { SchemaContent } from '../../client/schemas/schema-content.ts';
 import { InitError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
 import { rejectUnknownTopicConfigs } from '../../common/config/topic-keys.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
-import { invalid } from '../http/invalid.ts';
-import { toBytes, toHeaders } from '../http/json-values.ts';
+import { invalid } from '../http/json/invalid.ts';
+import { toBytes, toHeaders } from '../http/json/json-values.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
 import type { InitAcl, InitSchema, InitState, InitTopic, InitUser } from './init-state.ts';

@@ -9,10 +9,10 @@ import { createAcls } from '../../admin/acls.ts';
 import { setPassword } from '../../admin/users.ts';
 import type { BrokerFacade } from '../../broker/node/facade.ts';
 import { isTransientFailure, TROUBLE_AFTER_MS } from '../../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Message } from '../../client/messages.ts';
+import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import { InitError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -27,7 +27,7 @@ import { seedRecords } from './seed-records.ts';
 import { environmentSource, fileSource, objectSource } from './source.ts';
 
 /** The running broker through which the state is applied. */
-export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'scheduler' | 'sandbox'> {
+export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'timeBudget' | 'sandbox'> {
   readonly settings: Settings;
   loggerNamed(name: string): Logger;
   scramCredential(mechanism: ScramMechanism, user: string): StoredPassword | undefined;
@@ -285,9 +285,9 @@ class InitRun {
   }
 
   #schemas(): Promise<SchemaRegistry> {
-    const { settings, scheduler, sandbox } = this.#broker;
+    const { settings, timeBudget, sandbox } = this.#broker;
     this.#registry ??= import('../schema-registry/load.ts').then(
-      ({ SchemaRegistry }) => new SchemaRegistry(schemasTopicOf(settings), scheduler, sandbox),
+      ({ SchemaRegistry }) => new SchemaRegistry(schemasTopicOf(settings), timeBudget, sandbox),
     );
     return this.#registry;
   }

@@ -4,12 +4,12 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { NewRecord } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { appendOnce } from '../../client/conditional-append.ts';
+import { Fetcher } from '../../client/consume/fetch.ts';
+import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { Fetcher } from '../../client/fetch.ts';
 import { type Message, toRecord } from '../../client/messages.ts';
-import { listOffsetsOnce } from '../../client/offsets.ts';
-import { partitionForKey } from '../../client/partitioner.ts';
+import { appendOnce } from '../../client/produce/conditional-append.ts';
+import { partitionForKey } from '../../client/produce/partitioner.ts';
 import type { DeclaredTopic } from './declarations.ts';
 
 /**

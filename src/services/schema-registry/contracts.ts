@@ -11,7 +11,7 @@ import {
   readMetadata,
   readRuleSet,
   textOf,
-} from '../../client/schema-content.ts';
+} from '../../client/schemas/schema-content.ts';
 import { isObject } from '../../common/collections/json-objects.ts';
 import { RegistryError } from './errors.ts';
 

@@ -1,7 +1,7 @@
 /** Checks a new schema against earlier versions, according to the subject's compatibility level. */
 
-import type { SchemaContent } from '../../client/schema-content.ts';
-import type { Slices } from '../../common/async/scheduler.ts';
+import type { SchemaContent } from '../../client/schemas/schema-content.ts';
+import type { Slices } from '../../common/async/time-budget.ts';
 import { type GivenSchema, type SchemaParser, sourceOf } from './parser.ts';
 import { filtered, newestFirst } from './queries.ts';
 import { configIn } from './settings.ts';

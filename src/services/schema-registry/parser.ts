@@ -3,8 +3,8 @@
  * main thread does not hold them (ADR 0077).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { SchemaContent } from '../../client/schema-content.ts';
-import { MAX_REFERENCES } from '../../client/schemas-topic.ts';
+import type { SchemaContent } from '../../client/schemas/schema-content.ts';
+import { MAX_REFERENCES } from '../../client/schemas/schemas-topic.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { invalidSchema, RegistryError } from './errors.ts';

@@ -1,5 +1,5 @@
 /** Version lookups that throw the same not-found errors as Confluent's registry. */
-import { highestIdsRecord } from '../../client/schemas-topic.ts';
+import { highestIdsRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';

@@ -1,9 +1,9 @@
 /** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import { createHash } from 'node:crypto';
 import type { Cluster } from '../../client/cluster.ts';
-import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schema-content.ts';
-import { excessOfRecord, MAX_ID } from '../../client/schemas-topic.ts';
-import type { Scheduler, Slices } from '../../common/async/scheduler.ts';
+import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schemas/schema-content.ts';
+import { excessOfRecord, MAX_ID } from '../../client/schemas/schemas-topic.ts';
+import type { Slices, TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, versionIn, withVersion } from './contracts.ts';
@@ -54,15 +54,15 @@ export class SchemaRegistry {
   readonly store: SchemaStore;
   /** The size limit for keys and values that are encoded or decoded. */
   readonly maxValueBytes: number;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly #sandbox: Sandbox;
   readonly #identities: Identities = new WeakMap();
 
-  constructor(topic: string, scheduler: Scheduler, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
+  constructor(topic: string, timeBudget: TimeBudget, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
     this.maxValueBytes = maxValueBytes;
-    this.scheduler = scheduler;
+    this.timeBudget = timeBudget;
     this.#sandbox = sandbox;
-    this.store = new SchemaStore(topic, scheduler);
+    this.store = new SchemaStore(topic, timeBudget);
   }
 
   parser({ owner, timeoutMs }: TaskOptions): SchemaParser {
@@ -95,7 +95,7 @@ export class SchemaRegistry {
   /** Finds the subject version that has this schema. An unqualified subject is also looked up in the other contexts. */
   async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
     const subject = withoutAlias(state, request.subject);
-    const { slices = this.scheduler.slices() } = request;
+    const { slices = this.timeBudget.slices() } = request;
     const hasVersions = (each: string): boolean => state.versions(each, withDeleted).length > 0;
     const existing = await slices.begin().run(filtered(inAllContexts(state, subject), hasVersions));
     for (const each of existing) {
@@ -209,7 +209,7 @@ export class SchemaRegistry {
     // A request without schema text only updates metadata or rules.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
     if (given === undefined) throw invalidSchema('it is empty');
-    const { metadata, ruleSet, slices = this.scheduler.slices() } = request;
+    const { metadata, ruleSet, slices = this.timeBudget.slices() } = request;
     const excess = excessOfRecord(subject, { references: given.references, metadata, ruleSet });
     if (excess !== undefined) throw invalidSchema(excess);
     const references = given.references.map((each) => {

@@ -4,8 +4,8 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
-import { formatGuid } from '../../client/schema-content.ts';
-import type { Scheduler } from '../../common/async/scheduler.ts';
+import { formatGuid } from '../../client/schemas/schema-content.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
@@ -68,14 +68,14 @@ const ENCODE_BATCH_VALUES = 500;
 /** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
   readonly #maxValueBytes: number;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
   readonly #schemaOf: ReturnType<typeof schemaFinder>;
 
   private constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState) {
     this.#maxValueBytes = registry.maxValueBytes;
-    this.#scheduler = registry.scheduler;
+    this.#timeBudget = registry.timeBudget;
     this.#parser = registry.parser(options);
     this.#state = state;
     this.#schemaOf = schemaFinder(state);
@@ -133,7 +133,7 @@ export class SchemaValues {
         if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
         hasFailed ||= failure.cause instanceof SandboxError;
         // Yield here, because a schema with broken references fails without ever waiting for the sandbox.
-        await this.#scheduler.slices().pause();
+        await this.#timeBudget.slices().pause();
       }
     }
     return { messages, hasFailed };

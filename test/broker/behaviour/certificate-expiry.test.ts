@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { CertificateExpiry } from '../../../src/broker/security/certificate-expiry.ts';
 import { diagnose } from '../../../src/cli/commands/diagnosis.ts';
-import { clientConfig } from '../../../src/client/client-config.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startHttp } from '../../services/http/support.ts';

@@ -7,7 +7,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { freePort } from '../../../compat-tests/support/ports.mjs';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';

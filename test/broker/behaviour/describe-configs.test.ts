@@ -5,7 +5,7 @@ import { describeConfigs } from '../../../src/broker/handlers/32-describe-config
 import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
 import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
 import { describeResources } from '../../../src/broker/handlers/shared/described-resources.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 
 const MAX_CONFIGS = 500_000;
@@ -18,7 +18,7 @@ it('a DescribeConfigs response contains at most 500,000 configs, and resources b
     configurationKeys: null,
   }));
   const request = { resources, includeSynonyms: false, includeDocumentation: false };
-  const results = await describeResources(request, () => entries, new Scheduler(new SystemClock()).slices());
+  const results = await describeResources(request, () => entries, new TimeBudget(new SystemClock()).slices());
   const full = MAX_CONFIGS / each;
   expect(results.map(({ resourceName, errorCode }) => [resourceName, errorCode])).toEqual(
     resources.map(({ resourceName }, i) => [resourceName, i < full ? ErrorCode.NONE : ErrorCode.POLICY_VIOLATION]),

@@ -11,8 +11,8 @@ import {
   describeShareGroupOffsetsRequest,
   describeShareGroupOffsetsResponse,
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import type { Isolation } from '../../../src/client/consume/offsets.ts';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
-import type { Isolation } from '../../../src/client/offsets.ts';
 import * as api from '../../support/apis.ts';
 import { lacksTar } from '../../support/platform.ts';
 import type { RawClient } from '../../support/raw-client.ts';

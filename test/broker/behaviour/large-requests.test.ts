@@ -18,7 +18,7 @@ import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
 import type { Handler } from '../../../src/broker/handlers/handler.ts';
 import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
 import { emptyImage } from '../../../src/broker/metadata/image/image.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -143,7 +143,7 @@ describe('a request with thousands of entries', () => {
       handler as unknown as Handler,
       { groups: [{ groupId: 'group', topics }] },
       3002,
-      new Scheduler(new SystemClock()).slices(),
+      new TimeBudget(new SystemClock()).slices(),
       {} as RequestContext,
       {} as BrokerContext,
     );
@@ -210,7 +210,7 @@ describe('a large request that cannot be split', () => {
     const slices = { isOver: true, begin: () => slices, pause: async () => events.push('pause') };
     const broker = {
       ...{ authorizer: null, image: () => emptyImage('cluster'), config: { maxRequestPartitionSizeLimit: 10 } },
-      scheduler: { slices: () => slices },
+      timeBudget: { slices: () => slices },
       topics: { isValidName: () => events.push('describe') },
     };
     const topics = [...'dbcad'].map((name) => ({ name }));

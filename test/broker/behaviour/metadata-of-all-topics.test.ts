@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { metadata } from '../../../src/broker/handlers/03-metadata.ts';
 import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
 import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 
 const orders = { name: 'orders', id: 'b3JkZXJzAAAAAAAAAAAAAA', partitions: new Map() };
 const image = { clusterId: 'cluster', brokers: new Map(), topicsByName: new Map([['orders', orders]]) };
 const broker = {
-  ...{ authorizer: null, config: { nodeId: 1 }, scheduler: new Scheduler(new SystemClock()) },
+  ...{ authorizer: null, config: { nodeId: 1 }, timeBudget: new TimeBudget(new SystemClock()) },
   image: () => image,
 } as unknown as BrokerContext;
 const request = {

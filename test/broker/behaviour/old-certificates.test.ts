@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { request } from 'node:https';
 import { DEFAULT_CIPHERS, getCiphers, type PeerCertificate } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { Settings } from '../../../src/common/config/settings.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { oldCertificates, rejectedByJava } from '../../../src/common/platform/network/certificate-rules.ts';

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { saltPassword, scramMechanism } from '../../../protocol/sasl/scram.ts';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
-import type { SaslCredentials } from '../../../src/client/client-config.ts';
+import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
+import type { SaslCredentials } from '../../../src/client/connection/client-config.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import type { ClientTls } from '../../../src/common/platform/network/network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';

@@ -7,7 +7,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { ClientTls } from '../../../src/common/platform/network/network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';

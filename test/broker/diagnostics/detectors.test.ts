@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { FINDING_CODES } from '../../../protocol/diagnostics.ts';
+import { FINDING_CODES } from '../../../protocol/samsa/diagnostics.ts';
 import { detect } from '../../../src/broker/diagnostics/detectors/detect.ts';
 import type * as E from '../../../src/broker/diagnostics/evidence.ts';
 import type { Sender } from '../../../src/broker/diagnostics/libraries.ts';

@@ -4,15 +4,15 @@ import { createConnection } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { ErrorCode, errorName } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import {
   type ConnectedClient,
   type DiagnosticsQuery,
   decodeDiagnostics,
   diagnosticsKey,
   type TracePage,
-} from '../../../protocol/diagnostics.ts';
-import { ErrorCode, errorName } from '../../../protocol/errors.ts';
-import { buildBatch } from '../../../protocol/records/builder.ts';
+} from '../../../protocol/samsa/diagnostics.ts';
 import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
 import { SHARE_FETCH } from '../../../protocol/schema/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';

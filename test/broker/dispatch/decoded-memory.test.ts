@@ -25,8 +25,8 @@ function parking() {
       new Promise((resolve) => parked.push({ name: clientId, finish: () => resolve({}) })),
     failed: () => ({}),
   })) as unknown as Handler[];
-  const scheduler = { slices: () => ({ run: async (steps: Generator<undefined>) => runToEnd(steps) }) };
-  const broker = { scheduler, authorizer: null } as unknown as ServingContext;
+  const timeBudget = { slices: () => ({ run: async (steps: Generator<undefined>) => runToEnd(steps) }) };
+  const broker = { timeBudget, authorizer: null } as unknown as ServingContext;
   const stats = new RequestStats({ monotonic: () => 0 } as Clock);
   const dispatcher = new Dispatcher<ServingContext>(handlers as never, broker, stats, () => ANONYMOUS);
   const send = (

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RequestSummary } from '../../../protocol/diagnostics.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import type { RequestObserver } from '../../../src/broker/dispatch/observation.ts';
 import * as apis from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';

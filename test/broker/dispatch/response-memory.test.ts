@@ -27,8 +27,8 @@ function unreading() {
       return APIS[clientId].response;
     },
   }));
-  const scheduler = { slices: () => ({ run: async (steps: Generator<undefined>) => runToEnd(steps) }) };
-  const broker = { scheduler, clock, authorizer: null } as unknown as ServingContext;
+  const timeBudget = { slices: () => ({ run: async (steps: Generator<undefined>) => runToEnd(steps) }) };
+  const broker = { timeBudget, clock, authorizer: null } as unknown as ServingContext;
   const dispatcher = new Dispatcher<ServingContext>(
     handlers as never,
     broker,

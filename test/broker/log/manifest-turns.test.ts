@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { openLog } from './fixture.ts';
 
@@ -13,7 +13,7 @@ it('yields between slow checks of an unchanged manifest, which need no I/O', asy
         run();
       }),
   });
-  const { log } = await openLog({}, { scheduler: new Scheduler(clock) });
+  const { log } = await openLog({}, { timeBudget: new TimeBudget(clock) });
   await Promise.all(Array.from({ length: 10 }, () => log.saveManifest()));
   expect(turns).toBeGreaterThanOrEqual(9);
 });

@@ -4,7 +4,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { BytePool } from '../../../src/common/async/byte-pool.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { append, openLog } from './fixture.ts';
@@ -18,7 +18,7 @@ function slowBroker() {
   let nowMs = 0;
   const clock = { monotonic: () => (nowMs += 4), nextTurn: (callback) => void due.push(callback) } as Clock;
   const executor = { run: () => new Promise(() => {}) } as never;
-  const options = { executor, scheduler: new Scheduler(clock) };
+  const options = { executor, timeBudget: new TimeBudget(clock) };
   return {
     /** Begins a batch from each of 40 clients, and returns the preparations that ran on the event loop. */
     inlineOf: (records: Buffer) =>

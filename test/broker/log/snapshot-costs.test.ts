@@ -1,8 +1,8 @@
 /** Each roll needs a snapshot of all producers, so rolls must not multiply them in memory, or on disk for a copy. */
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { type MirrorOperation, mirrorAppends, RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { allBatches } from '../../../protocol/records/batch.ts';
+import { type MirrorOperation, mirrorAppends, RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { append, type Bench, batch, DIRECTORY, NOW, openLog, produced } from './fixture.ts';
 

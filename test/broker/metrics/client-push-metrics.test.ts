@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { clientFamilies } from '../../../src/broker/metrics/client-push-metrics.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 
-const slices = new Scheduler(new SystemClock()).slices();
+const slices = new TimeBudget(new SystemClock()).slices();
 
 const sample = (
   name: string,

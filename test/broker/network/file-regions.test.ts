@@ -7,7 +7,7 @@ import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import { ResponseWriter } from '../../../src/broker/network/response-writer.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import type { FrameHandler, ListenerConfig } from '../../../src/common/net/connection.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -212,7 +212,7 @@ describe('responses sent from files', () => {
     skip(isWindows, 'a socket has no descriptor to send a file to');
     const { client, socket } = await connection();
     onTestFinished(() => void client.socket.destroy());
-    const scheduler = new Scheduler(new SystemClock());
+    const timeBudget = new TimeBudget(new SystemClock());
     const KB = 1024;
     const sentKb = Array.from({ length: 5 }, () => 0);
     for (const index of sentKb.keys()) {
@@ -222,7 +222,7 @@ describe('responses sent from files', () => {
         return bytes;
       };
       const region: FileRegion = { length: 2048 * KB, fill: () => undefined, sendTo };
-      new ResponseWriter(socket, new BufferPool(), scheduler, { drained: vi.fn(), broke: vi.fn() }).write([region]);
+      new ResponseWriter(socket, new BufferPool(), timeBudget, { drained: vi.fn(), broke: vi.fn() }).write([region]);
     }
     for (const expected of [
       [1024, 1024, 0, 0, 0],
@@ -240,7 +240,7 @@ describe('responses sent from files', () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new TimeBudget(new SystemClock()), listener);
     const large = contents.subarray(0, 4e6);
     const frame = framed(large);
     const sent = vi.fn();
@@ -258,7 +258,7 @@ describe('responses sent from files', () => {
   test('are not sent twice if they are queued right after the last chunk of the previous response', async () => {
     const { client, socket } = await connection();
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new TimeBudget(new SystemClock()), listener);
     const [first, second] = [contents.subarray(0, 300_000), contents.subarray(1e6, 2e6)];
     writer.write([framed(first)], () => queueMicrotask(() => writer.write([framed(second)])));
     expect((await client.frame()).equals(first)).toBe(true);
@@ -278,7 +278,7 @@ describe('responses sent from files', () => {
       return false;
     });
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new TimeBudget(new SystemClock()), listener);
     const region: FileRegion = { length: 1e6, fill: () => undefined, sendTo: () => 0 };
     const gone = vi.fn();
     socket.destroy();

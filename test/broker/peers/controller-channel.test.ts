@@ -4,7 +4,7 @@ import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/sch
 import { envelopeRequest } from '../../../protocol/schema/58-envelope.ts';
 import { ControllerChannel } from '../../../src/broker/peers/controller-channel.ts';
 import { NodeClient } from '../../../src/broker/peers/node-client.ts';
-import type { BrokerLink } from '../../../src/client/connection-pool.ts';
+import type { BrokerLink } from '../../../src/client/connection/connection-pool.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 

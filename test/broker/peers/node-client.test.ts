@@ -4,7 +4,7 @@ import { emptyImage } from '../../../src/broker/metadata/image/image.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import { NodeClient } from '../../../src/broker/peers/node-client.ts';
 import { NodeConnections } from '../../../src/broker/peers/node-connections.ts';
-import type { BrokerLink } from '../../../src/client/connection-pool.ts';
+import type { BrokerLink } from '../../../src/client/connection/connection-pool.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';

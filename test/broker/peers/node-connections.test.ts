@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { NodeConnections } from '../../../src/broker/peers/node-connections.ts';
-import type { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import type { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';

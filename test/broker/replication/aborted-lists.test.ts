@@ -4,7 +4,7 @@ import type { Isolation } from '../../../src/broker/log/log.ts';
 import { Fetch } from '../../../src/broker/replication/fetch.ts';
 import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import { nextTurn } from '../../../src/common/platform/real-time.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -124,8 +124,8 @@ describe('searches for aborted transactions', () => {
       monotonic: () => (nowMs += 10),
       nextTurn: (run: () => void) => turns.push(run),
     });
-    const scheduler = new Scheduler(clock);
-    const { log } = await openLog({ segmentMs: 1 }, { scheduler });
+    const timeBudget = new TimeBudget(clock);
+    const { log } = await openLog({ segmentMs: 1 }, { timeBudget });
     await append(log, produced(7, 0, ['v'], { isTransactional: hasAborted }));
     if (hasAborted) await append(log, marker('abort', 7), 'coordinator');
     else for (let at = 1; at < 20; at++) await append(log, batch(['v'], { timestamp: NOW + 10 * at }));

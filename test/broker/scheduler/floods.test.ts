@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
 import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
@@ -13,7 +13,7 @@ import { RequestQueue } from '../../../src/broker/scheduler/request-queue.ts';
 import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { BytePool } from '../../../src/common/async/byte-pool.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -453,7 +453,7 @@ test('a cancellation without a producer ID fails if its outcome is unknown', asy
 });
 
 test("a long transactional ID counts toward its owner's window", async () => {
-  const queue = new RequestQueue(new Scheduler(new SimulatedClock()));
+  const queue = new RequestQueue(new TimeBudget(new SimulatedClock()));
   const request = { owner: 'mallory', batch: null, transactionalId: 'x'.repeat(30_000) };
   let [running, most] = [0, 0];
   const work = async (): Promise<void> => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches, type NewRecord, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { DELAY_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { DELAY_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
 import { encodeRequest, type SchedulerRequest } from '../../../src/broker/scheduler/records.ts';
 import { MIN_POOLED_BYTES } from '../../../src/common/collections/buffer-pool.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../src/common/config/system-topics.ts';

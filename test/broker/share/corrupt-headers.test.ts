@@ -7,7 +7,7 @@ import { Log } from '../../../src/broker/log/log.ts';
 import { acquire, type FoundBatch, foundBatches } from '../../../src/broker/share/acquisition.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { RecordState, Window } from '../../../src/broker/share/window.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { bitFlips } from '../../support/bit-flips.ts';
 import { buildLegacy } from '../../support/legacy-messages.ts';
 import { ACCEPT, partitionsOf, RELEASE } from '../../support/share-member.ts';

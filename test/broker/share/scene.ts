@@ -5,11 +5,11 @@
 
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
+import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
 import type { Message } from '../../../src/client/messages.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import { brokerConfig, OneBroker } from '../../simulation/one-broker.ts';
 import * as api from '../../support/apis.ts';
 import { INITIALIZE_STATE, RawShareMember, READ_SUMMARY } from '../../support/share-member.ts';

@@ -8,7 +8,7 @@ import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-descri
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
 import { shareMetrics } from '../../../src/broker/metrics/share-metrics.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
 import * as api from '../../support/apis.ts';
@@ -43,7 +43,7 @@ describe('when each turn of the event loop has time for only one operation', () 
         monotonic: () => (nowMs += 10),
         nextTurn: (run) => void scene.world.time.after(10, run),
       } as Clock;
-      Object.assign((open.mock.contexts[0] as SharePartitions).ports, { turns: new Scheduler(clock) });
+      Object.assign((open.mock.contexts[0] as SharePartitions).ports, { turns: new TimeBudget(clock) });
       await play(scene, member);
     });
 
@@ -487,7 +487,7 @@ it('metrics report in-flight records and delivery outcomes', () =>
     const metrics = () => {
       const [shares] = open.mock.contexts;
       assert(shares instanceof SharePartitions);
-      return shareMetrics({ shares, slices: scene.world.broker.scheduler.slices() });
+      return shareMetrics({ shares, slices: scene.world.broker.timeBudget.slices() });
     };
     await scene.produce(10);
     const a = await scene.member();

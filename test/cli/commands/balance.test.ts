@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
 import { listReassignments } from '../../../src/admin/replicas.ts';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startCluster } from '../../../src/index.ts';

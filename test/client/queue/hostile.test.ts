@@ -1,7 +1,7 @@
 /** The records in a queue's auxiliary topics are untrusted input. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { resolvedRecord, unresolved } from '../../../src/client/share/dead-letter-log.ts';
 import * as offsets from '../../../src/client/share/share-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';

@@ -1,7 +1,7 @@
 /** Checks that an error caused by one worker or caller does not affect other messages. */
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type EmbeddedBroker, type Message, startBroker } from '../../../src/index.ts';
-import { produceEach } from '../../../src/services/http/produce-each.ts';
+import { produceEach } from '../../../src/services/http/produce/produce-each.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const COMPACTED = { configs: { 'cleanup.policy': 'compact' } };

@@ -1,7 +1,7 @@
 /** Tests prefetching (ADR 0109) in virtual time, where a handler takes no time unless it sleeps. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PacedLink } from '../../../src/client/paced-link.ts';
+import { PacedLink } from '../../../src/client/connection/paced-link.ts';
 import { Prefetch } from '../../../src/client/queue/prefetch.ts';
 import { Queue, type QueueOptions } from '../../../src/client/queue/queue.ts';
 import type { QueueMessage } from '../../../src/client/queue/queue-message.ts';

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { type Acknowledge, Lock, type Outcome } from '../../../src/client/share/lock.ts';
-import { MessageMemory, messagePool } from '../../../src/services/http/message-memory.ts';
+import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 

@@ -3,7 +3,7 @@ import { type AddressInfo, connect as connectTcp, createServer, type Socket } fr
 import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import type { ListenerTls } from '../../../src/common/platform/network/tls-front.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
 import { authority } from '../../support/certificates.ts';
@@ -12,7 +12,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const { cert, key } = authority().issue({ CN: 'broker' });
 const tls: ListenerTls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' };
 
-const ports = (clock = new SimulatedClock()) => ({ clock, scheduler: new Scheduler(clock) });
+const ports = (clock = new SimulatedClock()) => ({ clock, timeBudget: new TimeBudget(clock) });
 
 /** A minimal TLS 1.3 ClientHello with an X25519 key share. */
 const HELLO = Buffer.from(

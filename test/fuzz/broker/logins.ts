@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { saltPassword, scramMechanism } from '../../../protocol/sasl/scram.ts';
-import { ScramClient } from '../../../src/client/scram-client.ts';
+import { ScramClient } from '../../../src/client/connection/scram-client.ts';
 import { framed } from '../../broker/network/framed.ts';
 import * as api from '../../support/apis.ts';
 import { AUDIENCE, ISSUER } from '../../support/identity-provider.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { MessageMemory, messagePool } from '../../../src/services/http/message-memory.ts';
+import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
 import { ConsumerInstance } from '../../../src/services/http/rest-proxy/v2/consumer-instance.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { watchedClient } from '../../support/watched-client.ts';

@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseTime } from '../../../src/client/offset-spec.ts';
+import { parseTime } from '../../../src/client/consume/offset-spec.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import { parseKeepingText } from '../../../src/services/http/json-skeleton.ts';
-import { stringify } from '../../../src/services/http/json-text.ts';
+import { parseKeepingText } from '../../../src/services/http/json/json-skeleton.ts';
+import { stringify } from '../../../src/services/http/json/json-text.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { avro, sharedRegistry } from '../schema-registry/support.ts';
 import { Client } from './websocket-client.ts';

@@ -9,7 +9,7 @@ import type { CompressionType } from '../../../protocol/records/compression.ts';
 import type { NewRecord } from '../../../protocol/records/record.ts';
 import { readRecords } from '../../../src/client/messages.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { excerptsBy } from '../../../src/common/records/excerpt.ts';
@@ -152,7 +152,7 @@ test('a read decodes only one chunk of records per event loop turn', async () =>
     client: 'test',
     signal: new AbortController().signal,
   });
-  const unpacker = new Unpacker({ excerpt, scheduler: new Scheduler(clock) }, 2 ** 30);
+  const unpacker = new Unpacker({ excerpt, timeBudget: new TimeBudget(clock) }, 2 ** 30);
   const wanted = { fromOffset: 0, maxRecords: 2 ** 30, maxBytes: 2 ** 30 };
   const read = async (stored: Buffer) => {
     const bytes = await unpacker.uncompressed(stored, wanted);

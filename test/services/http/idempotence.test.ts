@@ -3,7 +3,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
-import { Idempotence } from '../../../src/services/http/idempotence.ts';
+import { Idempotence } from '../../../src/services/http/produce/idempotence.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 

@@ -1,7 +1,7 @@
 /** Checks that every interface reports the total lag as unknown if the lag of any partition is unknown. */
 import { expect, onTestFinished, test } from 'vitest';
-import { clientConfig, parseAddress } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { clientConfig, parseAddress } from '../../../src/client/connection/client-config.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';

@@ -4,13 +4,13 @@
  */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import { parseKeepingText } from '../../../src/services/http/json-skeleton.ts';
-import { JsonText, stringify } from '../../../src/services/http/json-text.ts';
-import { isJsonValue } from '../../../src/services/http/json-values.ts';
-import { parseInSlices, parseRequestJson } from '../../../src/services/http/request-json.ts';
+import { parseKeepingText } from '../../../src/services/http/json/json-skeleton.ts';
+import { JsonText, stringify } from '../../../src/services/http/json/json-text.ts';
+import { isJsonValue } from '../../../src/services/http/json/json-values.ts';
+import { parseInSlices, parseRequestJson } from '../../../src/services/http/json/request-json.ts';
 import { JSON_SHAPES } from '../../fuzz/corpus/hostile.ts';
 
 const SHAPES = ['many keys', 'many objects', 'white space', 'deep nesting'] as const;
@@ -101,8 +101,8 @@ test.each([
     setImmediate(run);
   };
   // With this clock, every parsing step uses up a whole time slice.
-  const scheduler = new Scheduler({ monotonic: () => nowMs++, nextTurn } as Clock);
-  expect(stringify(await parseInSlices(text, isJsonValue, scheduler.slices())) === text).toBe(true);
+  const timeBudget = new TimeBudget({ monotonic: () => nowMs++, nextTurn } as Clock);
+  expect(stringify(await parseInSlices(text, isJsonValue, timeBudget.slices())) === text).toBe(true);
   expect(turns).toBeGreaterThanOrEqual(min);
   expect(turns).toBeLessThanOrEqual(max);
 });

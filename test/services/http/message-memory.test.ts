@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import * as configs from '../../../src/client/configs.ts';
 import { keptBytes } from '../../../src/client/messages.ts';
+import * as configs from '../../../src/client/resources/configs.ts';
 import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
 import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
 import { jobRetention } from '../../../src/client/share/job-retention.ts';
@@ -13,7 +13,7 @@ import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { FairPool } from '../../../src/common/collections/fair-pool.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
-import { MessageMemory, messagePool } from '../../../src/services/http/message-memory.ts';
+import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import { ConsumerInstances } from '../../../src/services/http/rest-proxy/v2/consumer-instances.ts';
 import * as api from '../../support/apis.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import { JsonText, jsonBytes, stringify } from '../../../src/services/http/json-text.ts';
-import { fromBytes } from '../../../src/services/http/json-values.ts';
+import { JsonText, jsonBytes, stringify } from '../../../src/services/http/json/json-text.ts';
+import { fromBytes } from '../../../src/services/http/json/json-values.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { FetchedPartition, FetchOptions } from '../../../src/client/fetch.ts';
+import type { FetchedPartition, FetchOptions } from '../../../src/client/consume/fetch.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
-import { NewestReader } from '../../../src/services/http/newest-reader.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
+import { NewestReader } from '../../../src/services/http/consume/newest-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 interface Batch {
@@ -92,7 +92,7 @@ class Broker {
     const clock = new SimulatedClock();
     for (;;) {
       const reader = new NewestReader({
-        ...{ client: this, clock, slices: new Scheduler(clock).slices().begin() },
+        ...{ client: this, clock, slices: new TimeBudget(clock).slices().begin() },
         ...{ topic: 't', isolation: 'read_committed', memory },
         ranges: new Map([...offsets].map(([partition, end]) => [partition, { start: 0, end }])),
       });
@@ -156,7 +156,7 @@ describe('the newest messages', () => {
     const clock = new SimulatedClock();
     const fetch = (options: FetchOptions) => clock.advance(6000).then(() => broker.fetch(options));
     const reader = new NewestReader({
-      ...{ client: { fetch, listOffset: broker.listOffset }, clock, slices: new Scheduler(clock).slices().begin() },
+      ...{ client: { fetch, listOffset: broker.listOffset }, clock, slices: new TimeBudget(clock).slices().begin() },
       ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
       ranges: new Map([[0, { start: 0, end: 20 }]]),
     });
@@ -170,7 +170,7 @@ describe('the newest messages', () => {
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);
     const reading = new SimulatedClock();
     const reader = new NewestReader({
-      ...{ client: broker, clock: reading, slices: new Scheduler(reading).slices().begin() },
+      ...{ client: broker, clock: reading, slices: new TimeBudget(reading).slices().begin() },
       ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
       ranges: new Map([[0, { start: 0, end: broker.partitions[0]!.end }]]),
     });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { watchPipelined } from '../../../src/services/http/server/pipelined.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -77,7 +77,7 @@ test('a malformed HTTP request does not affect the response to the preceding req
 test('no further requests are served on a connection that was closed for excessive pipelining', async () => {
   let served = 0;
   const server = createServer(() => void served++);
-  watchPipelined(server, new Scheduler(new SystemClock()));
+  watchPipelined(server, new TimeBudget(new SystemClock()));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
+import type { MessageReader } from '../../../src/services/http/consume/topic-reader.ts';
 import { search } from '../../../src/services/http/search/search.ts';
-import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const memory = { grow: () => true, shrink() {} };
@@ -59,7 +59,7 @@ function find(
   const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, turn: 0 };
   return search(reader, text, limits, {
     clock,
-    slices: new Scheduler(clock).slices().begin(),
+    slices: new TimeBudget(clock).slices().begin(),
     sandbox,
     owner: 'a',
     memory,
@@ -98,7 +98,7 @@ test('a search fails with an error if evaluating it against a single message tak
   reader.read = async () => [{ ...message, value: Buffer.from('a') }];
   const sandbox = new InlineSandbox();
   vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
-  const ports = { clock: reader.clock, slices: new Scheduler(reader.clock).slices(), sandbox, owner: 'a', memory };
+  const ports = { clock: reader.clock, slices: new TimeBudget(reader.clock).slices(), sandbox, owner: 'a', memory };
   const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
   await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
 });

@@ -2,13 +2,13 @@ import { EventEmitter, getEventListeners, setMaxListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
+import type { TopicReader } from '../../../src/services/http/consume/topic-reader.ts';
 import type { HttpContext } from '../../../src/services/http/context.ts';
-import { MessageMemory, messagePool } from '../../../src/services/http/message-memory.ts';
+import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
 import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
-import type { TopicReader } from '../../../src/services/http/topic-reader.ts';
 import { WebSocketConsumer } from '../../../src/services/http/websocket/consumer.ts';
 import type { Delivery } from '../../../src/services/http/websocket/frames.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -65,7 +65,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
     ...{ socket: socket as unknown as WebSocket, format: 'text', acknowledges: true },
     context: {
       clock: new SystemClock(),
-      scheduler: new Scheduler(new SystemClock()),
+      timeBudget: new TimeBudget(new SystemClock()),
       config: { httpStreamBufferBytes: 1, httpStreamHeartbeatMs: 1 },
       nextTurn: () => 0,
     } as HttpContext,

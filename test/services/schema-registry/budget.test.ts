@@ -1,10 +1,10 @@
 /** Tests a registry that is full, with a small budget. */
 import { expect, onTestFinished, test } from 'vitest';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { guidOf } from '../../../src/client/schema-content.ts';
-import { highestIdsRecord } from '../../../src/client/schemas-topic.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
+import { guidOf } from '../../../src/client/schemas/schema-content.ts';
+import { highestIdsRecord } from '../../../src/client/schemas/schemas-topic.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { deleteSubject, deleteVersion } from '../../../src/services/schema-registry/deletions.ts';
@@ -24,8 +24,8 @@ function setUp(maxKib = 256) {
   const config = clientConfig(new Map([['bootstrap.servers', broker.bootstrapServers]]), () => '');
   const cluster = new Cluster(config, { clock, random: systemRandom });
   onTestFinished(() => cluster.close());
-  const scheduler = new Scheduler(clock);
-  const newStore = () => new SchemaStore('_schemas', scheduler, maxKib * 1024);
+  const timeBudget = new TimeBudget(clock);
+  const newStore = () => new SchemaStore('_schemas', timeBudget, maxKib * 1024);
   const store = newStore();
   const add = (subject: string, length: number) => {
     const content = { schemaType: 'AVRO', schema: text(length), references: [] };
@@ -48,9 +48,9 @@ function setUp(maxKib = 256) {
     },
     configure: (alias: string) => store.change(cluster, (state) => updateConfig(state, 's', { alias })),
     deleteSubject: (subject: string, isPermanent: boolean) =>
-      store.change(cluster, (state) => scheduler.slices().run(deleteSubject(state, subject, isPermanent))),
+      store.change(cluster, (state) => timeBudget.slices().run(deleteSubject(state, subject, isPermanent))),
     deleteVersion: (subject: string, isPermanent: boolean) =>
-      store.change(cluster, (state) => scheduler.slices().run(deleteVersion(state, subject, 1, isPermanent))),
+      store.change(cluster, (state) => timeBudget.slices().run(deleteVersion(state, subject, 1, isPermanent))),
     read: () => store.read(cluster),
     /** Reads the subjects as a restarted broker would. */
     load: async () => (await newStore().read(cluster)).subjects(),

@@ -3,9 +3,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { RegistryBudget } from '../../../src/services/schema-registry/store/budget.ts';
@@ -45,7 +45,7 @@ async function setUp() {
     spend.mockRestore();
     return cluster.close();
   });
-  const store = new SchemaStore('_schemas', new Scheduler(clock));
+  const store = new SchemaStore('_schemas', new TimeBudget(clock));
   return { clock, spend, read: () => store.read(cluster) };
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
+import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { InlineSandbox, type Sandbox } from '../../../src/common/platform/workers/sandbox.ts';
@@ -187,7 +187,7 @@ describe('several brokers', () => {
           return inline.run(task, input, options);
         },
       };
-      const registry = new SchemaRegistry('_schemas', new Scheduler(clock), sandbox);
+      const registry = new SchemaRegistry('_schemas', new TimeBudget(clock), sandbox);
       const { schema } = avro(['id', optional('mine')]);
       const request = { subject: 'a', owner: 'test', force: false, normalize: false, references: [], schema };
       const { version } = await registry.register(cluster, { ...request, schemaType: 'AVRO' });

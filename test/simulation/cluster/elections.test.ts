@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { readAll } from '../../broker/log/fixture.ts';

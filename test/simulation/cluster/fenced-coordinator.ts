@@ -5,7 +5,7 @@
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { partitionForKey } from '../../../src/common/collections/java-hash.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';

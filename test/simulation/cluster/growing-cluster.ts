@@ -13,12 +13,12 @@ import { isReassigning } from '../../../src/broker/metadata/control/reassignment
 import type { MetadataImage, PartitionRegistration } from '../../../src/broker/metadata/image/image.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import { ControllerNode } from '../../../src/broker/node/controller-node.ts';
-import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
-import { PartitionReader } from '../../../src/client/partition-reader.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { clientConfig } from '../../../src/client/connection/client-config.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
+import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';

@@ -4,8 +4,8 @@
  */
 import { expect, it } from 'vitest';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
 import { intactBatches } from './replica-watch.ts';

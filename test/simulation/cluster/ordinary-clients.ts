@@ -1,9 +1,9 @@
 /** Non-transactional clients: producers with acks=all and acks=1, read_uncommitted readers, and a consumer group. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
 import { GroupConsumer } from '../../../src/client/groups/group-consumer.ts';
-import { PartitionReader } from '../../../src/client/partition-reader.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import type { Read } from '../transactions/history.ts';

@@ -7,9 +7,9 @@ import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../pr
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/image.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
-import { type Isolation, listOffsets } from '../../../src/client/offsets.ts';
-import { PartitionReader } from '../../../src/client/partition-reader.ts';
+import { type Isolation, listOffsets } from '../../../src/client/consume/offsets.ts';
+import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';

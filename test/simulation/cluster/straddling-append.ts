@@ -3,7 +3,7 @@
  * It must reject the queued append. If that record were written in the new epoch, it would remain in the log in place
  * of the new leader's record.
  */
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from '../broker-cluster.ts';
 import { checkDisks } from './replica-watch.ts';

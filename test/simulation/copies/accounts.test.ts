@@ -7,10 +7,10 @@ import { describeMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { scheduledCount } from '../../../src/client/scheduling.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
+import { scheduledCount } from '../../../src/client/samsa/scheduling.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
 import { imageOf } from '../broker-cluster.ts';
 import { replace } from '../planted-bug.ts';
 import { type Site, Sites, signal } from './sites.ts';

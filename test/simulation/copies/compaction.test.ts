@@ -16,12 +16,12 @@ import { describeMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import * as offsetRecords from '../../../src/broker/coordinator/group/group-records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { scheduledCount } from '../../../src/client/scheduling.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
+import { scheduledCount } from '../../../src/client/samsa/scheduling.ts';
 import { AUTHORIZER, type Site, Sites, signal } from './sites.ts';
 
 const COMPACTS_SOON = { 'log.roll.ms': '5000', 'log.cleaner.backoff.ms': '1000' };

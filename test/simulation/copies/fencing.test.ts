@@ -10,10 +10,10 @@ import { writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { createMirrorTopic } from '../../../src/admin/mirror/mirror-topics.ts';
 import { stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { addPartitions } from '../../../src/admin/partitions.ts';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
+import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import { AUTHORIZER, Sites } from './sites.ts';
 
 const ACL = {

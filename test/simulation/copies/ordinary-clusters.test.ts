@@ -6,8 +6,8 @@ import { MetadataSync } from '../../../src/admin/mirror/metadata-sync.ts';
 import { listMirrorTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { Sites } from './sites.ts';
 
 const MIB = 1024 ** 2;

@@ -11,8 +11,8 @@ import { GroupCoordinator } from '../../../src/broker/coordinator/group/group-co
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
 import { summarizeGroups } from '../../../src/client/groups/group-summaries.ts';
 import { listGroups } from '../../../src/client/groups/groups.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import { AUTHORIZER, type Site, Sites } from './sites.ts';
 

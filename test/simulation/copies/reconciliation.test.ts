@@ -18,10 +18,10 @@ import { Ledger } from '../../../src/admin/mirror/ledger.ts';
 import { promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { deleteGroup } from '../../../src/client/groups/groups.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas-topic.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
+import { appendAt, createSchemasTopic, type SchemaRecord } from '../../../src/client/schemas/schemas-topic.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
 import { addSchemas, readSchemas } from '../../support/schemas.ts';
 import { AUTHORIZER, type Site, Sites } from './sites.ts';
 

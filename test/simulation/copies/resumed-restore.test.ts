@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { RestoreOptions } from '../../../src/admin/backup/restore-options.ts';
 import { readTopics } from '../../../src/admin/copy/topics.ts';
 import * as mirrorTopics from '../../../src/admin/mirror/mirror-topics.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { Sites } from './sites.ts';
 
 const FOREVER = { configs: new Map([['retention.ms', '-1']]) };

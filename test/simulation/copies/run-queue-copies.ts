@@ -4,7 +4,7 @@
  */
 import { PartitionScan } from '../../../src/admin/backup/partition-scan.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
-import { ensureTopic } from '../../../src/client/topics.ts';
+import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { type Reaction, type Site, Sites } from './sites.ts';

@@ -8,9 +8,9 @@ import type { MirrorDefinition } from '../../../src/admin/mirror/definition.ts';
 import { type PromoteOptions, promoteMirror, startMirror } from '../../../src/admin/mirror/mirrors.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { Queue } from '../../../src/client/queue/queue.ts';
+import { deleteTopics, ensureTopic } from '../../../src/client/resources/topics.ts';
 import type { Delivery, Outcome } from '../../../src/client/share/lock.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
-import { deleteTopics, ensureTopic } from '../../../src/client/topics.ts';
 import { BrokerCluster, imageOf } from '../broker-cluster.ts';
 
 export const { signal } = new AbortController();

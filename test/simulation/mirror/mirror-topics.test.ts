@@ -13,9 +13,9 @@ import { createMirrorTopic, listMirrorTopics, promoteTopics } from '../../../src
 import { MirrorPartitionWriter, sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Fetcher } from '../../../src/client/consume/fetch.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
 import { batch } from '../../broker/log/fixture.ts';
 import * as api from '../../support/apis.ts';

@@ -8,7 +8,7 @@ import { allBatches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import * as api from '../../support/apis.ts';
 import { ObservedCluster } from '../observed-cluster.ts';
 

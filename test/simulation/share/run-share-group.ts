@@ -5,10 +5,10 @@
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type RecordHeader, records } from '../../../protocol/records/batch.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
+import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';

@@ -5,7 +5,7 @@
  */
 import { basename, dirname } from 'node:path/posix';
 import { crc32 } from 'node:zlib';
-import { ACCEPT_LOSS, NO_PARTITION } from '../../../protocol/broker-reports.ts';
+import { ACCEPT_LOSS, NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';

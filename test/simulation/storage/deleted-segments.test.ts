@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { missingHeadFindings } from '../../../src/broker/health/data-safety.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Fetcher } from '../../../src/client/consume/fetch.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { BrokerCluster, imageOf, LOG_DIR, type Node, SOON_MS } from '../broker-cluster.ts';
 import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';

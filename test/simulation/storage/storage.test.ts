@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
-import { Producer } from '../../../src/client/producer.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
 import { runCrashPoints, runDamagedFiles, runDiskErrors, runHandOvers } from './crash-points.ts';
 import { runOutage } from './run-outage.ts';

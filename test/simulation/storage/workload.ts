@@ -12,11 +12,11 @@ import { MirrorPartitionWriter } from '../../../src/admin/mirror/partition-write
 import '../../../src/broker/mirroring/mirrors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
+import { groupByLeader } from '../../../src/client/consume/offsets.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { groupByLeader } from '../../../src/client/offsets.ts';
-import { createTopic } from '../../../src/client/topics.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
+import { createTopic } from '../../../src/client/resources/topics.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../src/common/config/mirror-keys.ts';
 import * as api from '../../support/apis.ts';

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { Fetcher } from '../../../src/client/fetch.ts';
+import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';

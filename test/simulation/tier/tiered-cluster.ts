@@ -11,8 +11,8 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 

@@ -1,4 +1,4 @@
-import type { ReadBatch } from '../../../src/client/partition-reader.ts';
+import type { ReadBatch } from '../../../src/client/consume/partition-reader.ts';
 import type { Outcome, Read, Transaction, Write } from './history.ts';
 
 /** Builds the history of a simulation run by recording the clients' operations as they happen. */

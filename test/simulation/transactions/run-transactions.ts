@@ -4,8 +4,8 @@
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { listOffsets } from '../../../src/client/offsets.ts';
-import { PartitionReader } from '../../../src/client/partition-reader.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
+import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
 import { faultsOf, throwIfAny } from './check-history.ts';

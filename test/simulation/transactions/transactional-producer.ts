@@ -7,9 +7,9 @@ import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import type { Api } from '../../../src/client/broker-connection.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import type { BrokerLink } from '../../../src/client/connection-pool.ts';
+import type { Api } from '../../../src/client/connection/broker-connection.ts';
+import type { BrokerLink } from '../../../src/client/connection/connection-pool.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { type OffsetToCommit, topicsToCommit } from '../../../src/client/groups/committed-offsets.ts';
 import * as api from '../../support/apis.ts';

@@ -6,7 +6,7 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
@@ -72,7 +72,7 @@ export interface GroupCoordinatorOptions {
   readonly clock: Clock;
   /** The clock used to decide whether offsets and groups have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly random: Random;
@@ -105,15 +105,15 @@ export class GroupCoordinator implements Coordinator {
   readonly #config: GroupCoordinatorConfig;
   readonly #numPartitions: () => number;
   readonly #logger: Logger;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   #isStopping = false;
 
   constructor(options: GroupCoordinatorOptions) {
-    const { writer, clock, expiryClock = clock, scheduler, image, logger, random, config } = options;
+    const { writer, clock, expiryClock = clock, timeBudget, image, logger, random, config } = options;
     this.#config = config;
     this.#numPartitions = options.numPartitions;
     this.#logger = logger;
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
     const pace = new HeartbeatPace(clock);
     const usage = (kind: 'groups' | 'offsets'): LimitUsage => {
       const used = this.#runtime.sum(({ state }) => state[kind].size);
@@ -125,7 +125,7 @@ export class GroupCoordinator implements Coordinator {
       writer,
       serde: groupRecordSerde(() => image().features.get(METADATA_VERSION) ?? NEW_CLUSTER_VERSION),
       clock,
-      scheduler,
+      timeBudget,
       image,
       logger,
       buildShard: (ports) => new GroupShard(ports, { config, random, pace, expiryClock, counts: this.counts, usage }),
@@ -425,7 +425,7 @@ export class GroupCoordinator implements Coordinator {
   ): Promise<T> {
     if (this.#isStopping) return Promise.resolve(failed('COORDINATOR_NOT_AVAILABLE'));
     return new Promise((resolve) => {
-      const reply = (result: T): void => this.#scheduler.wait('members', () => resolve(result));
+      const reply = (result: T): void => this.#timeBudget.wait('members', () => resolve(result));
       this.#runtime
         .write('join-or-sync', this.partitionFor(groupId), ({ state }) => operation(state, reply))
         .catch((failure: unknown) => {

@@ -3,7 +3,7 @@
  * key. Each one works on a snapshot of the state, and its result is applied through the partition's operation queue.
  */
 
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { InlineExecutor, type Job } from '../../../common/platform/workers/executor.ts';
 import type { Decision } from './decision.ts';
@@ -16,8 +16,8 @@ export class ShardBackground<R> {
   readonly #running = new Set<string>();
   #isClosed = false;
 
-  constructor(scheduler: Scheduler, logger: Logger, execute: TimerExecutor<R>) {
-    this.#executor = new InlineExecutor({ scheduler });
+  constructor(timeBudget: TimeBudget, logger: Logger, execute: TimerExecutor<R>) {
+    this.#executor = new InlineExecutor({ timeBudget });
     this.#logger = logger;
     this.#execute = execute;
   }

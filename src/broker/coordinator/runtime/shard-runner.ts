@@ -8,7 +8,7 @@ import type { CompressionType } from '../../../../protocol/records/compression.t
 import { CorruptBatchError, isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -46,7 +46,7 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
   /** Schedules the long-running background computations of the shards. */
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly buildShard: (ports: ShardPorts<R>) => S;
@@ -287,14 +287,14 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   #build(): Live<S, R> {
-    const { clock, scheduler, image, buildShard } = this.#options;
+    const { clock, timeBudget, image, buildShard } = this.#options;
     const { partition } = this;
     const logger = this.#logger;
     const registry = new SnapshotRegistry();
     const execute: TimerExecutor<R> = (name, operation) => this.write(name, operation);
     // Thousands of sessions can expire together, and each removal can take milliseconds.
-    const timers = new ShardTimers<R>(clock, (name, operation) => scheduler.call('', () => execute(name, operation)));
-    const background = new ShardBackground<R>(scheduler, logger, execute);
+    const timers = new ShardTimers<R>(clock, (name, operation) => timeBudget.call('', () => execute(name, operation)));
+    const background = new ShardBackground<R>(timeBudget, logger, execute);
     const shard = buildShard({ partition, registry, timers, background, clock, image, logger });
     return { shard, registry, timers, background, pipeline: null, loadedOffset: 0, stopListening: () => {} };
   }

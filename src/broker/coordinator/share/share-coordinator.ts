@@ -7,7 +7,7 @@
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -43,7 +43,7 @@ export interface ShareCoordinatorOptions {
     deleteRecordsBefore(partition: TopicPartition, offset: number): void;
   };
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: ShareCoordinatorConfig;
@@ -74,7 +74,7 @@ export class ShareCoordinator implements Coordinator, Persister {
   #mayBeginUpkeep = true;
 
   constructor(options: ShareCoordinatorOptions) {
-    const { writer, clock, scheduler, image, logger, config } = options;
+    const { writer, clock, timeBudget, image, logger, config } = options;
     const { appendLingerMs, writeTimeoutMs, compression, loadBufferBytes } = config;
     this.#options = options;
     this.#upkeep = new BackgroundTasks(clock, logger);
@@ -84,7 +84,7 @@ export class ShareCoordinator implements Coordinator, Persister {
       buildShard: (ports) => new ShareShard(ports),
       writer,
       clock,
-      scheduler,
+      timeBudget,
       image,
       logger,
       appendLingerMs,

@@ -4,7 +4,7 @@
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
@@ -47,7 +47,7 @@ export interface TransactionCoordinatorOptions {
   readonly clock: Clock;
   /** The clock used to decide whether transactional IDs have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
@@ -75,12 +75,12 @@ export class TransactionCoordinator implements Coordinator {
   readonly #upkeep: TransactionUpkeep;
 
   constructor(options: TransactionCoordinatorOptions) {
-    const { writer, clock, scheduler, image, logger, config, markers, transactionVersion } = options;
+    const { writer, clock, timeBudget, image, logger, config, markers, transactionVersion } = options;
     this.#options = options;
     this.#runtime = new CoordinatorRuntime({
       writer,
       clock,
-      scheduler,
+      timeBudget,
       image,
       logger,
       topic: TRANSACTION_STATE_TOPIC,

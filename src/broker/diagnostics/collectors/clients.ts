@@ -1,6 +1,7 @@
 /** Who is connected. Memory is proportional to the open connections, plus a fixed number of departed clients. */
-import type { ClientError, ConnectedClient } from '../../../../protocol/diagnostics.ts';
+
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import type { ClientError, ConnectedClient } from '../../../../protocol/samsa/diagnostics.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Connection } from '../../../common/net/connection.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';

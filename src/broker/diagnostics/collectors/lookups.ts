@@ -1,6 +1,7 @@
 /** Follows what clients look up before they produce or consume: topics that do not exist, and broker addresses. */
-import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
+
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
+import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import type { METADATA } from '../../../../protocol/schema/03-metadata.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import { isAddress, javaAddress } from '../../../common/platform/network/ip-address.ts';

@@ -3,8 +3,8 @@
  * coordinator has accepted create state, so a client cannot claim somebody else's membership.
  */
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../protocol/constants.ts';
-import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import { OFFSET_COMMIT } from '../../../../protocol/schema/08-offset-commit.ts';
 import { OFFSET_FETCH } from '../../../../protocol/schema/09-offset-fetch.ts';
 import { JOIN_GROUP } from '../../../../protocol/schema/11-join-group.ts';

@@ -1,7 +1,8 @@
 /** Follows producers: rejected batches, fencing, open transactions and short-lived connections. */
-import type { RequestSummary } from '../../../../protocol/diagnostics.ts';
+
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
+import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
 import type { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
 import type { ExchangeOf, ObservedRequest } from '../../dispatch/observation.ts';

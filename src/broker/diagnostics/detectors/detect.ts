@@ -1,4 +1,4 @@
-import { type FindingCode, mergeFindings } from '../../../../protocol/diagnostics.ts';
+import { type FindingCode, mergeFindings } from '../../../../protocol/samsa/diagnostics.ts';
 import type { Evidence } from '../evidence.ts';
 import { commitPerRecord } from './commit-per-record.ts';
 import { deletedBeforeRead } from './deleted-before-read.ts';

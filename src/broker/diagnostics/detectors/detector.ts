@@ -1,5 +1,5 @@
 /** What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. */
-import type { ApplicationFinding } from '../../../../protocol/diagnostics.ts';
+import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { shellCommand, someOf } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupPartition, GroupView, Incident, Read } from '../evidence.ts';

@@ -152,7 +152,7 @@ export function checkTopicAccess(broker: Guarded, context: RequestContext, opera
  * @throws TOPIC_AUTHORIZATION_FAILED
  */
 export function checkSubscriptionAccess(
-  broker: Guarded & Pick<BrokerContext, 'scheduler'>,
+  broker: Guarded & Pick<BrokerContext, 'timeBudget'>,
   context: RequestContext,
   topics: readonly string[] | null,
   from = 0,
@@ -163,7 +163,7 @@ export function checkSubscriptionAccess(
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
   }
   if (end >= topics.length) return undefined;
-  const nextTurn = broker.scheduler.slices().pause();
+  const nextTurn = broker.timeBudget.slices().pause();
   return nextTurn.then(() => checkSubscriptionAccess(broker, context, topics, end));
 }
 

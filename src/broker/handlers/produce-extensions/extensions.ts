@@ -15,7 +15,7 @@
 
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { mirrorOperationOf } from '../../../../protocol/mirror.ts';
+import { mirrorOperationOf } from '../../../../protocol/samsa/mirror.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { OWN_LISTENER } from '../../../common/config/listeners.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
@@ -138,9 +138,9 @@ export class ExtendedProduce extends PartitionProduce {
 }
 
 /** Aborts a mirror partition's open transactions, some at a time. Resolves with the last append. */
-async function stopMirroring(partition: Partition, { scheduler }: BrokerContext): Promise<AppendInfo> {
+async function stopMirroring(partition: Partition, { timeBudget }: BrokerContext): Promise<AppendInfo> {
   const { leaderEpoch } = partition;
-  const slices = scheduler.slices().begin();
+  const slices = timeBudget.slices().begin();
   for (;;) {
     partition.checkLeader(leaderEpoch);
     const before = partition.log.producers.ongoingCount;

@@ -2,7 +2,7 @@
 import { AclOperation, clusterForbidden, ResourceType } from '../../../../protocol/acls.ts';
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
-import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
+import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/samsa/scheduling.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';

@@ -4,7 +4,7 @@ import type {
   describeConfigsResponse,
 } from '../../../../protocol/schema/32-describe-configs.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
-import type { Slices } from '../../../common/async/scheduler.ts';
+import type { Slices } from '../../../common/async/time-budget.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ConfigEntry } from '../../config/describe.ts';
 

@@ -4,9 +4,9 @@
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/mirror.ts';
 import { allBatches, BatchView } from '../../../../protocol/records/batch.ts';
 import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
+import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/samsa/mirror.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { nextTurn } from '../../../common/async/sleep.ts';

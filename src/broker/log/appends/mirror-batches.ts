@@ -1,13 +1,13 @@
 /** Determines which batches the leader of a mirror partition appends to its log (ADR 0093). */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
 import {
   type KnownProducers,
   MAX_APPEND_OFFSETS,
   type MirrorOperation,
   storedProducerId,
-} from '../../../../protocol/mirror.ts';
-import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
-import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
+} from '../../../../protocol/samsa/mirror.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';

@@ -8,7 +8,7 @@ import { allBatches, type BatchView } from '../../../../protocol/records/batch.t
 import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import type { BytePool, Lease } from '../../../common/async/byte-pool.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import {
   decompression,
@@ -68,8 +68,8 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
 
 export interface PreparationOptions {
   readonly executor: Executor;
-  /** Small batches go to the executor too once the scheduler's budget is spent. */
-  readonly scheduler: Scheduler;
+  /** Small batches go to the executor too once the time budget is spent. */
+  readonly timeBudget: TimeBudget;
   /**
    * The memory by which batches have grown, until they are stored. One request of a few kilobytes can decompress to
    * gigabytes, so a client's batches wait for their preparation while it has used up its share.
@@ -103,12 +103,12 @@ export class Preparation {
   }
 
   private constructor(input: PreparationInput, isSmall: boolean, options: PreparationOptions) {
-    const { scheduler, memory, client } = options;
+    const { timeBudget, memory, client } = options;
     this.config = input.config;
     this.#sent = bufferOf(input.records);
     if (isSmall && memory?.hasRoom(client) !== false) {
       try {
-        const made = scheduler.try(() => tryHere(preparation, input));
+        const made = timeBudget.try(() => tryHere(preparation, input));
         if (made !== undefined) {
           if (made !== 'unchanged') this.lease = memory?.lease(client, 0);
           this.#keep(made);

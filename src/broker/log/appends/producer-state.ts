@@ -4,8 +4,8 @@
  * determine the last stable offset.
  */
 
-import { isMirroredProducerId } from '../../../../protocol/mirror.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { isMirroredProducerId } from '../../../../protocol/samsa/mirror.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';

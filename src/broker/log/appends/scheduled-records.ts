@@ -4,7 +4,7 @@ import { BATCH_HEADER_BYTES, BatchView, type RecordHeader } from '../../../../pr
 import { sealed } from '../../../../protocol/records/builder.ts';
 import { ATTRIBUTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
-import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/scheduling.ts';
+import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/samsa/scheduling.ts';
 import type { LogConfig } from '../log-config.ts';
 import { InvalidRecordError } from './invalid-record-error.ts';
 

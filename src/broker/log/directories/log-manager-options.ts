@@ -1,6 +1,6 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -30,7 +30,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * responsible for closing the executor.
    */
   readonly executor?: Executor;
-  readonly scheduler?: Scheduler;
+  readonly timeBudget?: TimeBudget;
   readonly configFor: (topic: string) => LogConfig;
   /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;

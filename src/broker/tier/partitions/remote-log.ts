@@ -191,7 +191,7 @@ export class RemoteLog implements RemotePart, ReadSource {
   /** Reads the local indexes first, so that if a local segment is deleted meanwhile, its remote copy is still searched. */
   #abortedSearch(offset: number, limits: ReadLimits): AbortedSearch {
     const { log } = this.partition;
-    return new AbortedSearch(offset, limits, log.scheduler, async (from, to, into) => {
+    return new AbortedSearch(offset, limits, log.timeBudget, async (from, to, into) => {
       await log.tiered.collectAborted(from, to, into);
       await collectAborted(this.#segmentsFrom(from), from, to, into);
     });

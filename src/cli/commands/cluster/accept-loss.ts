@@ -1,10 +1,10 @@
 /** `samsa cluster accept-loss`: gives up the records that brokers report as lost, so that their partitions work again. */
-import { ACCEPT_LOSS, NO_PARTITION } from '../../../../protocol/broker-reports.ts';
+import { ACCEPT_LOSS, NO_PARTITION } from '../../../../protocol/samsa/broker-reports.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { matchPartitions } from '../../../admin/topic-patterns.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
-import { readReport } from '../../../client/reports.ts';
+import { readReport } from '../../../client/samsa/reports.ts';
 import { count } from '../../../common/collections/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { isConfirmed } from '../confirm.ts';

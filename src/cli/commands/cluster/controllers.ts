@@ -8,7 +8,7 @@ import {
 import { changeFeatures, listFeatures } from '../../../admin/nodes/features.ts';
 import { METADATA_VERSION } from '../../../broker/metadata/features.ts';
 import { levelsOfRelease, metadataVersionLevel, metadataVersionName } from '../../../broker/metadata/releases.ts';
-import { parseAddress } from '../../../client/client-config.ts';
+import { parseAddress } from '../../../client/connection/client-config.ts';
 import { parseAssignment, type Session, UsageError } from '../session.ts';
 
 interface DryRunFlags {

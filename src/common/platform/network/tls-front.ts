@@ -12,8 +12,8 @@ import {
   type TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import type { Scheduler } from '../../async/scheduler.ts';
 import { Semaphore } from '../../async/semaphore.ts';
+import type { TimeBudget } from '../../async/time-budget.ts';
 import type { Clock } from '../clock.ts';
 import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import { javaAddress, networkOf } from './ip-address.ts';
@@ -70,12 +70,12 @@ interface Pending extends Handshake {
 
 interface TlsPorts {
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
 }
 
 export class TlsFront {
   readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #handshakes: Semaphore;
   /** The connections whose handshake is waiting or in progress. */
   readonly #pending = new Map<string, Pending>();
@@ -83,9 +83,9 @@ export class TlsFront {
   /** Whether clients need a certificate. */
   #isRequired: boolean;
 
-  constructor(tls: ListenerTls, { clock, scheduler }: TlsPorts, perAddress = HANDSHAKES_PER_ADDRESS) {
+  constructor(tls: ListenerTls, { clock, timeBudget }: TlsPorts, perAddress = HANDSHAKES_PER_ADDRESS) {
     this.#clock = clock;
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
     this.#handshakes = new Semaphore({ total: 2 * perAddress, perKey: perAddress });
     this.#server = this.#create(tls);
     this.#isRequired = tls.clientAuth === 'required';
@@ -122,7 +122,7 @@ export class TlsFront {
     timer.cancel();
     // Each handshake takes milliseconds of CPU time. When thousands of clients reconnect after a restart, starting
     // hundreds of waiting ones together would delay heartbeats by seconds.
-    await this.#scheduler.slices().pause();
+    await this.#timeBudget.slices().pause();
   }
 
   /** Aborts all handshakes in progress. */

@@ -4,7 +4,7 @@
  * yields wherever it can pause or must wait.
  */
 
-import { Scheduler, type Slices } from '../../async/scheduler.ts';
+import { type Slices, TimeBudget } from '../../async/time-budget.ts';
 import type { Clock } from '../clock.ts';
 
 /** A condition that a job waits for, in a thread or on the event loop. */
@@ -100,9 +100,9 @@ export class InlineExecutor implements Executor {
   readonly #slices: Slices;
   #isClosed = false;
 
-  constructor(options: { readonly clock: Clock } | { readonly scheduler: Scheduler }) {
-    const scheduler = 'scheduler' in options ? options.scheduler : new Scheduler(options.clock);
-    this.#slices = scheduler.slices();
+  constructor(options: { readonly clock: Clock } | { readonly timeBudget: TimeBudget }) {
+    const timeBudget = 'timeBudget' in options ? options.timeBudget : new TimeBudget(options.clock);
+    this.#slices = timeBudget.slices();
   }
 
   async run<Input, Output>(job: Job<Input, Output>, input: Input, { signal }: RunOptions = {}): Promise<Output> {

@@ -1,6 +1,6 @@
 /** Formats the broker's metrics as Prometheus text (0.0.4). */
 
-import type { Slices } from '../../../common/async/scheduler.ts';
+import type { Slices } from '../../../common/async/time-budget.ts';
 import type { MetricFamily, Sample } from '../../../common/metrics/metric-family.ts';
 
 /**

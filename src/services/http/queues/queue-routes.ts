@@ -6,8 +6,9 @@ import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-l
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
-import { NoMemory, reserve } from '../message-memory.ts';
-import { converted, messageText } from '../message-texts.ts';
+import { listAsJson } from '../json/sliced-json.ts';
+import { NoMemory, reserve } from '../messages/message-memory.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   deadLetterList,
@@ -20,7 +21,6 @@ import {
 } from '../open-api/queues.ts';
 import { documented } from '../open-api/schemas.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
-import { listAsJson } from '../sliced-json.ts';
 import { workerRoutes } from './worker-routes.ts';
 
 /**
@@ -100,7 +100,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       const body = await listAsJson(
         letters,
         ({ before, ...message }) => converted(messageText, { before, message, format }, executor),
-        context.scheduler,
+        context.timeBudget,
         { before: `{"next":${JSON.stringify(next)},"deadLetters":`, after: '}' },
       );
       return reply.type('application/json; charset=utf-8').send(body);

@@ -7,7 +7,7 @@ import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import { type MessageMemory, NoMemory, reserve, sentBytes } from '../message-memory.ts';
+import { type MessageMemory, NoMemory, reserve, sentBytes } from '../messages/message-memory.ts';
 import type { Admitted } from '../server/admission.ts';
 
 /**

@@ -8,12 +8,12 @@ import type { Delivery, Outcome, SettleOptions } from '../../../client/share/loc
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { HttpContext } from '../context.ts';
-import type { ValueFormat } from '../json-values.ts';
-import type { MessageMemory } from '../message-memory.ts';
-import { converted, messageText } from '../message-texts.ts';
+import type { ValueFormat } from '../json/json-values.ts';
+import { mapInSlices } from '../json/sliced-json.ts';
+import type { MessageMemory } from '../messages/message-memory.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
-import { mapInSlices } from '../sliced-json.ts';
 import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
 import { Receipts } from './receipts.ts';
 import { holdLocked, type SharedConsumers, type Subscription } from './shared-consumers.ts';
@@ -49,7 +49,7 @@ const readFrame = frameReader<WorkerFrame>({
   ],
 });
 
-export interface WebSocketWorkerOptions extends Pick<HttpContext, 'scheduler'> {
+export interface WebSocketWorkerOptions extends Pick<HttpContext, 'timeBudget'> {
   readonly executor: ClientExecutor;
   /** The worker's WebSocket. The caller must pause it before passing it in. */
   readonly socket: WebSocket;
@@ -107,7 +107,7 @@ export class WebSocketWorker {
 
   /** Receives messages, and resolves once they have been sent. Fetching thus pauses if the client stops reading. */
   #deliver(consumer: ShareConsumer): Promise<void> {
-    const { socket, client, format, signal, memory, executor, scheduler } = this.#options;
+    const { socket, client, format, signal, memory, executor, timeBudget } = this.#options;
     const sendAll = async (deliveries: readonly Delivery[]): Promise<void> => {
       this.#permits -= deliveries.length;
       let sent = Promise.resolve();
@@ -115,7 +115,7 @@ export class WebSocketWorker {
         const before = { type: 'message', ...this.#receipts.issue(each, '', client.cluster.ports.random) };
         sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
       };
-      await mapInSlices(deliveries, deliver, scheduler);
+      await mapInSlices(deliveries, deliver, timeBudget);
       // Frames are sent in order.
       await sent;
     };

@@ -8,7 +8,8 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
 import { principalName } from '../../../common/security/principal.ts';
 import type { HttpContext } from '../context.ts';
-import { converted, messageText } from '../message-texts.ts';
+import { listAsJson, mapInSlices } from '../json/sliced-json.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   acknowledgement,
@@ -21,7 +22,6 @@ import {
 } from '../open-api/queues.ts';
 import { documented, failures } from '../open-api/schemas.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
-import { listAsJson, mapInSlices } from '../sliced-json.ts';
 import { endWith } from '../websocket/frames.ts';
 import { watch } from '../websocket/watch.ts';
 import { Receipts } from './receipts.ts';
@@ -35,7 +35,7 @@ type Results = FromSchema<typeof receiptResults>;
 type Result = Results['results'][number];
 
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { clock, config, origins, scheduler, stopping } = context;
+  const { clock, config, origins, timeBudget, stopping } = context;
   const consumers = new SharedConsumers(clock);
   const receipts = new Receipts(config.nodeId);
   context.onReset(() => consumers.closeAll(true));
@@ -66,7 +66,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     // An unexpected exception is thrown by `all`, which may subscribe only in a later slice.
     const start = (receipt: string): void =>
       void getOrInsert(attempts, receipt, () => attempt(receipt)).catch(() => {});
-    const all = mapInSlices(given, start, scheduler).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
+    const all = mapInSlices(given, start, timeBudget).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
     context.admitted(request).keepFor(all);
     const results = await all;
     if (errors.length === attempts.size) throw errors[0];
@@ -106,7 +106,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
             { before: receipts.issue(each, owner, random), message: each.message, format },
             executor,
           ),
-        scheduler,
+        timeBudget,
         { before: '{"messages":', after: '}' },
       );
       return reply.type('application/json; charset=utf-8').send(body);
@@ -174,7 +174,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         holder: context.poolClientOf(request),
         format,
         executor: context.executorOf(request),
-        scheduler,
+        timeBudget,
         nodeId: config.nodeId,
         memory: context.newMemoryOf(request),
         signal: abortSignalOf(socket, stopping),

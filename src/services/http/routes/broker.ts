@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
 import type { BrokerFacade } from '../../../broker/node/facade.ts';
 import { errorOf } from '../../../client/errors.ts';
-import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/log-dirs.ts';
+import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/resources/log-dirs.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import { hostAndPort, urlOf } from '../../../common/net/address.ts';

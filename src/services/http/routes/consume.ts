@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify';
+import { formatOffsets } from '../consume/offset-vector.ts';
+import { type ConsumeQuery, openReader } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
-import { NoMemory, reserve } from '../message-memory.ts';
-import { converted, messageText } from '../message-texts.ts';
-import { formatOffsets } from '../offset-vector.ts';
+import { listAsJson } from '../json/sliced-json.ts';
+import { NoMemory, reserve } from '../messages/message-memory.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
+import { decoding } from '../messages/schema-messages.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
 import { documented } from '../open-api/schemas.ts';
-import { type ConsumeQuery, openReader } from '../open-reader.ts';
-import { decoding } from '../schema-messages.ts';
 import { type Found, search } from '../search/search.ts';
-import { listAsJson } from '../sliced-json.ts';
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
@@ -26,10 +26,10 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
     }),
     async (request, reply) => {
       const { partition, max: maxMessages, wait: maxWaitMs, format, search: text } = request.query;
-      const { clock, scheduler, stopping: signal } = context;
+      const { clock, timeBudget, stopping: signal } = context;
       const executor = context.executorOf(request);
       const memory = context.admitted(request);
-      const ports = { client: context.clientOf(request), clock, slices: scheduler.slices(), memory };
+      const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
       const opened = await openReader(request.query, ports);
       if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const reader = request.query.decode ? decoding(opened, request, context) : opened;
@@ -48,7 +48,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const body = await listAsJson(
         messages,
         (message) => converted(messageText, { message, format }, executor),
-        scheduler,
+        timeBudget,
         around,
       );
       return reply.type('application/json; charset=utf-8').send(body);

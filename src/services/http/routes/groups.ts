@@ -1,11 +1,11 @@
 /** Routes for consumer groups, including their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts';
 import { moveOffsets, planReset } from '../../../client/groups/reset-offsets.ts';
 import { timeLags } from '../../../client/groups/time-lag.ts';
-import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/offset-spec.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {

@@ -18,7 +18,7 @@ export interface MetricsRouteOptions {
  */
 export function metricsRoutes(app: FastifyInstance, context: HttpContext, { broker, http }: MetricsRouteOptions): void {
   let inFlight: Promise<Buffer> | undefined;
-  const slices = context.scheduler.slices();
+  const slices = context.timeBudget.slices();
   app.get(
     '/metrics',
     {

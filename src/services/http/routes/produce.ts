@@ -1,13 +1,12 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
-import { cancelScheduled } from '../../../client/scheduling.ts';
+import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
+import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
 import type { HttpContext } from '../context.ts';
-import type { CachedResponse, Outcome } from '../idempotence.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
-import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
+import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages/messages.ts';
+import { encoded, holdingShare } from '../messages/schema-messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   documented,
@@ -19,8 +18,9 @@ import {
   topicName,
   writtenOffsets,
 } from '../open-api/schemas.ts';
-import { Producers, type UnfinishedProduce } from '../producers.ts';
-import { encoded, holdingShare } from '../schema-messages.ts';
+import type { CachedResponse, Outcome } from '../produce/idempotence.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
+import { Producers, type UnfinishedProduce } from '../produce/producers.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
@@ -96,10 +96,10 @@ function refuseBoth(single: JsonRecord): void {
 
 function messagesOf(
   { topic, records, ...single }: ProduceBody,
-  { scheduler }: HttpContext,
+  { timeBudget }: HttpContext,
 ): Message[] | Promise<Message[]> {
   if (records !== undefined) refuseBoth(single);
-  return records === undefined ? [toMessage(single)] : toMessages(records, scheduler);
+  return records === undefined ? [toMessage(single)] : toMessages(records, timeBudget);
 }
 
 /** Builds the response, or returns the first error if no record was written. */

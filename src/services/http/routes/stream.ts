@@ -7,9 +7,12 @@ import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
+import { formatOffsets } from '../consume/offset-vector.ts';
+import { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import { converted, messageText } from '../message-texts.ts';
-import { formatOffsets } from '../offset-vector.ts';
+import { mapInSlices } from '../json/sliced-json.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
+import { decoding } from '../messages/schema-messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   closedObject,
@@ -22,12 +25,9 @@ import {
 } from '../open-api/schemas.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { problemOf } from '../problem.ts';
-import { decoding } from '../schema-messages.ts';
 import { loginEnded } from '../server/authentication.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { turnOf } from '../server/pipelined.ts';
-import { mapInSlices } from '../sliced-json.ts';
-import { TopicReader } from '../topic-reader.ts';
 
 const querystring = closedObject([], {
   offset: { ...startOffset, default: 'latest' },
@@ -139,7 +139,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
         connection: 'close',
       });
       const send = async (messages: ConsumedMessage[]): Promise<void> => {
-        const texts = await mapInSlices(messages, textOf, context.scheduler);
+        const texts = await mapInSlices(messages, textOf, context.timeBudget);
         for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
         // An idle stream must not keep its last messages.
         messages.length = 0;

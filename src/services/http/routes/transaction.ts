@@ -1,18 +1,16 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { OffsetToCommit } from '../../../client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
+import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { Transaction } from '../../../client/transactions/transaction.ts';
 import { UnknownCommitError } from '../../../client/transactions/transactional-producer.ts';
 import { Transactions } from '../../../client/transactions/transactions.ts';
+import { parseMember } from '../consume/group-member-name.ts';
+import { parseOffsets } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
-import { parseMember } from '../group-member-name.ts';
-import type { CachedResponse } from '../idempotence.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
-import { toJsonOutcome, toMessages } from '../messages.ts';
-import { parseOffsets } from '../offset-vector.ts';
+import { toJsonOutcome, toMessages } from '../messages/messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   closedObject,
@@ -25,6 +23,8 @@ import {
   writtenOffsets,
 } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
+import type { CachedResponse } from '../produce/idempotence.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
 /** A group's position in a topic: the `next` value from `/consume`, plus the group and topic names. */
@@ -54,7 +54,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const offsets = consumed.map(toOffsets);
       const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
       const commit = async (client: LocalClient): Promise<CachedResponse> => {
-        const messages = await toMessages(records, context.scheduler);
+        const messages = await toMessages(records, context.timeBudget);
         await refuseMissingTopics(client, records);
         return transactions.run(client.cluster, async (transaction) => {
           const outcomes = await sendAll(transaction, records, messages);

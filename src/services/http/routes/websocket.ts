@@ -4,11 +4,11 @@ import type { Duplex } from 'node:stream';
 import websocket from '@fastify/websocket';
 import type { FastifyInstance } from 'fastify';
 import { hasUnfinishedResponse } from '../../../common/platform/network/node-internals.ts';
+import { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
-import { TopicReader } from '../topic-reader.ts';
 import { WebSocketConsumer } from '../websocket/consumer.ts';
 import { endWith, offsetsFrame } from '../websocket/frames.ts';
 import { type ConsumerQuery, consumerQuery, serveMember } from '../websocket/member.ts';
@@ -46,7 +46,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       serveProducer({
         socket,
         share,
-        scheduler: context.scheduler,
+        timeBudget: context.timeBudget,
         client: context.clientOf(request),
         topic: request.params.name,
         maxBytes: config.httpRequestMaxBytes,

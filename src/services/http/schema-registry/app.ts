@@ -12,7 +12,7 @@ import {
   updateConfig,
   updateMode,
 } from '../../schema-registry/settings.ts';
-import { jsonParser } from '../json-bodies.ts';
+import { jsonParser } from '../json/json-bodies.ts';
 import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { Routes } from './call.ts';
@@ -39,7 +39,7 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   // Accept any content type, because registry clients use various ones and curl defaults to form encoding. This is safe
   // because `Origins` rejects cross-origin requests that browsers send without a CORS preflight.
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.timeBudget));
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
     respondToFailures(scope, context.logger, toError, TYPE);

@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { isGuid, isInteger, isReference } from '../../../client/schema-content.ts';
+import { isGuid, isInteger, isReference } from '../../../client/schemas/schema-content.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
@@ -15,10 +15,10 @@ import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
-import { slicesOf } from '../json-bodies.ts';
-import { jsonText } from '../json-values.ts';
-import { holdingShare } from '../schema-messages.ts';
-import { listAsJson } from '../sliced-json.ts';
+import { slicesOf } from '../json/json-bodies.ts';
+import { jsonText } from '../json/json-values.ts';
+import { listAsJson } from '../json/sliced-json.ts';
+import { holdingShare } from '../messages/schema-messages.ts';
 
 type Request = FastifyRequest<{
   Params: Partial<Record<string, string>>;
@@ -85,7 +85,7 @@ export class Routes {
 
   /** Serializes a result. That of a GET is charged as it grows, because concurrent lists are built in turns. */
   async #serialized(request: Request, result: unknown): Promise<Buffer> {
-    const { config, scheduler } = this.#context;
+    const { config, timeBudget } = this.#context;
     const memory = this.#context.admitted(request);
     const maxBytes = Math.max(MAX_LIST_BYTES, config.httpMaxInFlightBytes);
     let heldBytes = 0;
@@ -99,7 +99,7 @@ export class Routes {
     };
     let body: Buffer;
     if (result instanceof Object && Symbol.iterator in result) {
-      const slices = slicesOf(request, scheduler).begin();
+      const slices = slicesOf(request, timeBudget).begin();
       const texts: (string | Buffer)[] = [];
       let listBytes = 0;
       for (const item of result as Iterable<unknown>) {
@@ -117,7 +117,7 @@ export class Routes {
         }
         reserve(listBytes + ITEM_BYTES * (Array.isArray(result) ? result : texts).length);
       }
-      body = await listAsJson(texts, (text) => text, scheduler);
+      body = await listAsJson(texts, (text) => text, timeBudget);
     } else body = Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
     reserve(body.length);
     return body;
@@ -198,7 +198,7 @@ export class Call {
 
   /** Runs a scan in time slices, until the client disconnects. */
   run<T>(scan: Scan<T>): Promise<T> {
-    return slicesOf(this.#request, this.#context.scheduler).begin().run(scan);
+    return slicesOf(this.#request, this.#context.timeBudget).begin().run(scan);
   }
 
   get body(): JsonObject {
@@ -240,7 +240,7 @@ export class Call {
       version: version > 0 || version === LATEST ? version : undefined,
       force: this.flag('force'),
       normalize: this.flag('normalize'),
-      slices: slicesOf(this.#request, this.#context.scheduler),
+      slices: slicesOf(this.#request, this.#context.timeBudget),
     };
   }
 

@@ -1,5 +1,5 @@
 /** Routes under `/schemas` and `/contexts`. */
-import { rulesOf } from '../../../client/schema-content.ts';
+import { rulesOf } from '../../../client/schemas/schema-content.ts';
 import { deleteContext } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
 import { filtered, sorted, versionsWithId } from '../../schema-registry/queries.ts';

@@ -1,13 +1,13 @@
 /** Scans a topic for messages that match a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
-import type { Slices } from '../../../common/async/scheduler.ts';
+import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { detach, NoMemory } from '../message-memory.ts';
-import { messageBytes } from '../messages.ts';
+import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
+import { detach, NoMemory } from '../messages/message-memory.ts';
+import { messageBytes } from '../messages/messages.ts';
 import type { Admitted } from '../server/admission.ts';
-import type { MessageReader, ReadLimits } from '../topic-reader.ts';
 import { batchFilterOf } from './filter.ts';
 import { matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';

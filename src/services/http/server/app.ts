@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
-import { registerJsonParser } from '../json-bodies.ts';
+import { registerJsonParser } from '../json/json-bodies.ts';
 import { openApi } from '../open-api/open-api.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 import { queueRoutes } from '../queues/queue-routes.ts';
@@ -61,7 +61,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     serveOtherApp(app, base, restProxy);
     if (config.schemaRegistry !== 'off') serveOtherApp(app, base, schemaRegistry);
   }
-  const isResponding = watchPipelined(app.server, context.scheduler);
+  const isResponding = watchPipelined(app.server, context.timeBudget);
   if (options.isOnlyRegistry) return app;
   // Register WebSocket support first, because its hook must close the connection if a later hook rejects the upgrade.
   await acceptWebSockets(app, context);
@@ -74,7 +74,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     topicApis(app, context);
     adminApis(app, context, brokerOptions);
   }
-  registerJsonParser(app, context.scheduler);
+  registerJsonParser(app, context.timeBudget);
   describeApi();
   return app;
 }

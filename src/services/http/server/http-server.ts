@@ -19,13 +19,13 @@ import type { Tracing } from '../../../common/platform/tracing.ts';
 import type { SchemaRegistry } from '../../schema-registry/registry.ts';
 import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
-import { Idempotence } from '../idempotence.ts';
-import { MessageMemory, messagePool } from '../message-memory.ts';
+import { MessageMemory, messagePool } from '../messages/message-memory.ts';
 import { History } from '../observability/history.ts';
 import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
-import type { UnfinishedProduce } from '../producers.ts';
+import { Idempotence } from '../produce/idempotence.ts';
+import type { UnfinishedProduce } from '../produce/producers.ts';
 import { Admission, type Admitted } from './admission.ts';
 import { httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
@@ -140,7 +140,7 @@ export class HttpServer {
     const context: HttpContext = {
       config,
       clock,
-      scheduler: broker.scheduler,
+      timeBudget: broker.timeBudget,
       sandbox: broker.sandbox,
       logger,
       origins: new Origins(config),
@@ -176,7 +176,7 @@ export class HttpServer {
       ...accessChecks(broker, (request) => authentication.loginOf(request)),
       schemaRegistry() {
         registry ??= import('../../schema-registry/load.ts').then(({ SchemaRegistry }) => {
-          const opened = new SchemaRegistry(config.schemaRegistryTopic, broker.scheduler, broker.sandbox);
+          const opened = new SchemaRegistry(config.schemaRegistryTopic, broker.timeBudget, broker.sandbox);
           if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
           return opened;
         });

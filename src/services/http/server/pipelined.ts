@@ -1,5 +1,5 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { stopParsing } from '../../../common/platform/network/node-internals.ts';
 
@@ -13,12 +13,12 @@ export const MAX_UNFINISHED = 32;
  * others would leak their memory. Also closes connections with too many pending responses, which could be stuck forever
  * behind a stream or a stalled client.
  *
- * Requests are dispatched through the scheduler. Call this after the server's `request` listener is installed.
+ * Requests are dispatched within the time budget. Call this after the server's `request` listener is installed.
  *
  * Returns a function that checks whether a connection has a partially sent response, in which case nothing else may be
  * written to it.
  */
-export function watchPipelined(server: Server, scheduler: Scheduler): (socket: Connection) => boolean {
+export function watchPipelined(server: Server, timeBudget: TimeBudget): (socket: Connection) => boolean {
   const unfinishedOf = new WeakMap<Connection, Set<ServerResponse>>();
   const listeners = server.listeners('request');
   server.removeAllListeners('request');
@@ -32,7 +32,7 @@ export function watchPipelined(server: Server, scheduler: Scheduler): (socket: C
       stopParsing(socket);
       return;
     }
-    scheduler.wait('http', () => {
+    timeBudget.wait('http', () => {
       if (!socket.destroyed) for (const listener of listeners) listener.call(server, request, response);
     });
   });

@@ -1,11 +1,11 @@
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
+import type { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import type { ValueFormat } from '../json-values.ts';
-import type { MessageMemory } from '../message-memory.ts';
-import { mapInSlices } from '../sliced-json.ts';
-import type { TopicReader } from '../topic-reader.ts';
+import type { ValueFormat } from '../json/json-values.ts';
+import { mapInSlices } from '../json/sliced-json.ts';
+import type { MessageMemory } from '../messages/message-memory.ts';
 import {
   type ConsumerFrame,
   type Delivery,
@@ -188,7 +188,7 @@ export class WebSocketConsumer {
   /** Encodes the deliveries as frames. Rejects if a message cannot be encoded. */
   #framesOf(deliveries: readonly Delivery[]): Promise<Buffer[]> {
     const { format, context, executor } = this.#options;
-    return mapInSlices(deliveries, (each) => messageFrame(each, format, executor), context.scheduler);
+    return mapInSlices(deliveries, (each) => messageFrame(each, format, executor), context.timeBudget);
   }
 
   /** Resolves once all frames have been written to the socket. */

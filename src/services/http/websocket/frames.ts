@@ -2,17 +2,17 @@
 
 import type { WebSocket } from 'ws';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../../client/messages.ts';
+import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
-import { isJsonValue, type ValueFormat } from '../json-values.ts';
-import { converted, messageText } from '../message-texts.ts';
-import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
-import { formatOffsets, parseOffsets } from '../offset-vector.ts';
+import { formatOffsets, parseOffsets } from '../consume/offset-vector.ts';
+import { isJsonValue, type ValueFormat } from '../json/json-values.ts';
+import { InvalidJsonRequest, parseRequestJson } from '../json/request-json.ts';
+import { Schemas } from '../json/schemas.ts';
+import { converted, messageText } from '../messages/message-texts.ts';
+import { type JsonRecord, toJsonOutcome, toMessage } from '../messages/messages.ts';
 import { record } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
-import { InvalidJsonRequest, parseRequestJson } from '../request-json.ts';
-import { Schemas } from '../schemas.ts';
 
 /**
  * The maximum number of outstanding permits per client. Each permit that the client grants allows the broker to deliver

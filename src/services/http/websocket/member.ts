@@ -5,11 +5,11 @@ import { GroupMember } from '../../../client/groups/group-member.ts';
 import { isMembershipLost } from '../../../client/groups/member-protocol.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
-import { formatMember } from '../group-member-name.ts';
+import { formatMember } from '../consume/group-member-name.ts';
+import { groupOffsets } from '../consume/open-reader.ts';
+import { startingOffsets, TopicReader } from '../consume/topic-reader.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { closedObject, groupId, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
-import { groupOffsets } from '../open-reader.ts';
-import { startingOffsets, TopicReader } from '../topic-reader.ts';
 import { type ConsumerOptions, WebSocketConsumer } from './consumer.ts';
 import { offsetsFrame } from './frames.ts';
 

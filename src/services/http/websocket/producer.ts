@@ -1,11 +1,11 @@
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
-import { produceEach } from '../produce-each.ts';
+import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
+import { mapInSlices } from '../json/sliced-json.ts';
+import { produceEach } from '../produce/produce-each.ts';
 import type { Admitted } from '../server/admission.ts';
-import { mapInSlices } from '../sliced-json.ts';
 import { endWith, type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
@@ -17,7 +17,7 @@ export interface ProducerOptions {
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly topic: string;
-  readonly scheduler: Scheduler;
+  readonly timeBudget: TimeBudget;
   /** The maximum total size of the frames awaiting a response. */
   readonly maxBytes: number;
   /**
@@ -31,7 +31,7 @@ export interface ProducerOptions {
  * Produces one record per frame and responds in order. Records that arrive during a write are batched into the next
  * write.
  */
-export function serveProducer({ socket, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
+export function serveProducer({ socket, client, topic, maxBytes, share, timeBudget }: ProducerOptions): void {
   /** Frames are queued here and parsed later in time slices, because a single socket read can contain 10,000 frames. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
@@ -56,13 +56,13 @@ export function serveProducer({ socket, client, topic, maxBytes, share, schedule
       const takenBytes = waitingBytes;
       waiting = [];
       waitingBytes = 0;
-      const taken = await mapInSlices(unparsed, (parse) => parse(), scheduler);
+      const taken = await mapInSlices(unparsed, (parse) => parse(), timeBudget);
       const records = taken.map(({ message }) => message);
       const sent: Promise<void>[] = [];
       const respond = (result: ProduceOutcome | Error, at: number): void => {
         sent.push(send(socket, resultFrame(taken[at]!.id, result)));
       };
-      await mapInSlices(await produceEach(client, topic, records), respond, scheduler);
+      await mapInSlices(await produceEach(client, topic, records), respond, timeBudget);
       const unsentBytes = socket.bufferedAmount === 0 ? 0 : socket.bufferedAmount + sent.length * UNSENT_FRAME_BYTES;
       if (!share.sending(unsentBytes)) socket.terminate();
       // Backpressure: resume reading only after the responses have been sent.

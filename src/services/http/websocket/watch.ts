@@ -63,7 +63,7 @@ function readInTurns({ socket, connection, context }: WatchOptions): void {
     if (bytes < READ_BYTES / 2) return;
     bytes = 0;
     connection.pause();
-    context.scheduler.wait('long', () => {
+    context.timeBudget.wait('long', () => {
       if (!socket.isPaused) connection.resume();
     });
   });

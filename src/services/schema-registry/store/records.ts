@@ -1,7 +1,7 @@
 /** The records of `_schemas`, in the format of Confluent's Schema Registry. Keys and values are JSON. */
 
-import { guidOf, isInteger, readSchemaContent, type SchemaContent } from '../../../client/schema-content.ts';
-import { excessOfRecord, type SchemaRecord } from '../../../client/schemas-topic.ts';
+import { guidOf, isInteger, readSchemaContent, type SchemaContent } from '../../../client/schemas/schema-content.ts';
+import { excessOfRecord, type SchemaRecord } from '../../../client/schemas/schemas-topic.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 

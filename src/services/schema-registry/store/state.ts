@@ -3,8 +3,8 @@
  * A list can have over 100,000 items, so it is built once per change and shared. Scan it in time slices.
  */
 
-import { isInteger, type Reference } from '../../../client/schema-content.ts';
-import { excessOfRecord } from '../../../client/schemas-topic.ts';
+import { isInteger, type Reference } from '../../../client/schemas/schema-content.ts';
+import { excessOfRecord } from '../../../client/schemas/schemas-topic.ts';
 import { countWhile } from '../../../common/collections/binary-search.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';

@@ -8,10 +8,10 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/const
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
-import { listOffsetsOnce } from '../../../client/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas-topic.ts';
+import { listOffsetsOnce } from '../../../client/consume/offsets.ts';
+import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
-import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import { RegistryError } from '../errors.ts';
@@ -54,7 +54,7 @@ interface Copy {
 
 export class SchemaStore {
   readonly #place: TopicPartition;
-  readonly #scheduler: Scheduler;
+  readonly #timeBudget: TimeBudget;
   readonly #maxBytes: number;
   #copy: Copy | undefined;
   /**
@@ -64,9 +64,9 @@ export class SchemaStore {
   #tooLarge: { readonly topicId: string; readonly message: string; readonly untilMs: number } | undefined;
   readonly #changes = new Mutex();
 
-  constructor(topic: string, scheduler: Scheduler, maxBytes = maxRegistryBytes()) {
+  constructor(topic: string, timeBudget: TimeBudget, maxBytes = maxRegistryBytes()) {
     this.#place = { topic, partition: 0 };
-    this.#scheduler = scheduler;
+    this.#timeBudget = timeBudget;
     this.#maxBytes = maxBytes;
   }
 
@@ -102,7 +102,7 @@ export class SchemaStore {
       timeoutMs,
     );
     // Many requests may have waited for the same load, so yield to the event loop before each continues.
-    await this.#scheduler.slices().pause();
+    await this.#timeBudget.slices().pause();
     return state;
   }
 
@@ -136,7 +136,7 @@ export class SchemaStore {
           if (isCurrent) copy.budget.checkFits(records, mayUseReserve);
           if (isCurrent && (await retrying(() => appendAt(cluster, this.#place, offset, records)))) return result;
         }
-        await this.#scheduler.slices().pause();
+        await this.#timeBudget.slices().pause();
       }
       throw new KafkaError('REQUEST_TIMED_OUT', `timed out because of concurrent writes to ${topic}; try again`);
     });
@@ -161,7 +161,7 @@ export class SchemaStore {
       if (copy === undefined) await this.#load(cluster, topicId, end);
       else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the schemas topic was recreated');
       else if (copy.state.isDeleting) {
-        await this.#scheduler.slices().pause();
+        await this.#timeBudget.slices().pause();
         copy.state.continueDeleting();
       } else if (copy.offset >= end) return copy;
       else await this.#follow(cluster, copy);
@@ -223,11 +223,11 @@ export class SchemaStore {
       throw new KafkaError(cause.error, `${why}. ${advice}`, { cause });
     });
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', 'the new leader is catching up');
-    await this.#scheduler.slices().pause();
+    await this.#timeBudget.slices().pause();
     // A concurrent caller has already applied these records.
     if (copy.offset !== offset) return true;
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
-    const slices = this.#scheduler.slices().begin();
+    const slices = this.#timeBudget.slices().begin();
     for (const [at, message] of messages.entries()) {
       while (copy.state.isDeleting || (at >= ATOMIC_RECORDS && slices.isOver)) {
         copy.offset = message.offset;

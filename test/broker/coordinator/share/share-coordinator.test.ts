@@ -9,7 +9,7 @@ import { batches, records } from '../../../../protocol/records/batch.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { SharePartitionKey } from '../../../../src/broker/coordinator/share/persister.ts';
 import { ShareCoordinator } from '../../../../src/broker/coordinator/share/share-coordinator.ts';
-import { Scheduler } from '../../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { topicId } from '../support/consumer-fixture.ts';
@@ -50,7 +50,7 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
   const coordinator = new ShareCoordinator({
     writer,
     clock,
-    scheduler: new Scheduler(clock),
+    timeBudget: new TimeBudget(clock),
     image: () => world.image,
     logger: silentLogger,
     numPartitions: () => 1,

@@ -4,7 +4,7 @@ import type { Decision } from '../../../../src/broker/coordinator/runtime/decisi
 import type { RecordSerde, Shard, ShardPorts } from '../../../../src/broker/coordinator/runtime/shard.ts';
 import { TimelineMap } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
-import { Scheduler } from '../../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
@@ -80,7 +80,7 @@ export function counters({ appendLingerMs = 0, maxBatchBytes = 1000 }: CounterOp
     writer,
     serde,
     clock,
-    scheduler: new Scheduler(clock),
+    timeBudget: new TimeBudget(clock),
     image: () => emptyImage('cluster'),
     logger: silentLogger,
     buildShard(ports) {

@@ -4,7 +4,7 @@ import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/
 import { GroupCoordinator } from '../../../../src/broker/coordinator/group/group-coordinator.ts';
 import type { FetchedOffset, OffsetToCommit } from '../../../../src/broker/coordinator/group/requests.ts';
 import { emptyImage, type MetadataImage } from '../../../../src/broker/metadata/image/image.ts';
-import { Scheduler } from '../../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
@@ -55,7 +55,7 @@ export class GroupFixture {
     this.coordinator = new GroupCoordinator({
       writer,
       clock: this.clock,
-      scheduler: new Scheduler(this.clock),
+      timeBudget: new TimeBudget(this.clock),
       image: () => this.image,
       logger: silentLogger,
       random: seededRandom(1),

@@ -12,7 +12,7 @@ import type { Transaction } from '../../../../src/broker/coordinator/transaction
 import { TransactionCoordinator } from '../../../../src/broker/coordinator/transaction/transaction-coordinator.ts';
 import { transactionRecordSerde } from '../../../../src/broker/coordinator/transaction/transaction-records.ts';
 import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
-import { Scheduler } from '../../../../src/common/async/scheduler.ts';
+import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
 import { type Logger, silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { DEFAULT_TRANSACTION_COORDINATOR_CONFIG } from './default-configs.ts';
@@ -97,7 +97,7 @@ export class TransactionFixture {
     this.#nextProducerId = firstProducerId;
     this.coordinator = new TransactionCoordinator({
       ...{ writer, clock: this.clock, markers: this.markers },
-      scheduler: new Scheduler(this.clock),
+      timeBudget: new TimeBudget(this.clock),
       image: () => emptyImage('cluster'),
       logger: warningsLogger(this.lines),
       config: { ...DEFAULT_TRANSACTION_COORDINATOR_CONFIG, ...config },

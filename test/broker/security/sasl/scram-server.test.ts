@@ -12,7 +12,7 @@ import {
   ScramServer,
   type ScramVerifier,
 } from '../../../../src/broker/security/sasl/scram-server.ts';
-import { ScramClient } from '../../../../src/client/scram-client.ts';
+import { ScramClient } from '../../../../src/client/connection/scram-client.ts';
 import { type Random, seededRandom } from '../../../../src/common/platform/random.ts';
 import { SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
 

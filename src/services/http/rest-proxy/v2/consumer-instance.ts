@@ -2,14 +2,14 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../../protocol/co
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
+import { existing, listOffsets } from '../../../../client/consume/offsets.ts';
+import { PartitionReader, type ReadBatch } from '../../../../client/consume/partition-reader.ts';
 import { commitOffsets, committedOffsets } from '../../../../client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../../../client/groups/group-consumer.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import { type ConsumedMessage, keptBytes } from '../../../../client/messages.ts';
-import { existing, listOffsets } from '../../../../client/offsets.ts';
-import { PartitionReader, type ReadBatch } from '../../../../client/partition-reader.ts';
 import { Mutex } from '../../../../common/async/mutex.ts';
-import { type MessageMemory, NoMemory, reserve } from '../../message-memory.ts';
+import { type MessageMemory, NoMemory, reserve } from '../../messages/message-memory.ts';
 import { RestError } from '../rest-error.ts';
 import type { Format } from './formats.ts';
 import { RestCode } from './rest-error.ts';

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../../../common/platform/clock.ts';
 import type { Random } from '../../../../common/platform/random.ts';
 import { principalName } from '../../../../common/security/principal.ts';
 import type { Login } from '../../../../common/security/sasl-mechanism.ts';
-import type { MessageMemory } from '../../message-memory.ts';
+import type { MessageMemory } from '../../messages/message-memory.ts';
 import { RestError } from '../rest-error.ts';
 import { ConsumerInstance, type InstanceSettings } from './consumer-instance.ts';
 import { RestCode } from './rest-error.ts';

@@ -6,14 +6,14 @@ import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import { PatternError, type PatternMatcher, patternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import type { HttpContext } from '../../context.ts';
-import { NoMemory, sentBytes } from '../../message-memory.ts';
-import { converted } from '../../message-texts.ts';
+import { parseRequestJson } from '../../json/request-json.ts';
+import { Schemas } from '../../json/schemas.ts';
+import { listAsJson } from '../../json/sliced-json.ts';
+import { NoMemory, sentBytes } from '../../messages/message-memory.ts';
+import { converted } from '../../messages/message-texts.ts';
+import { holdingShare } from '../../messages/schema-messages.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
-import { parseRequestJson } from '../../request-json.ts';
-import { holdingShare } from '../../schema-messages.ts';
-import { Schemas } from '../../schemas.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
-import { listAsJson } from '../../sliced-json.ts';
 import { RestError } from '../rest-error.ts';
 import type { TopicPartitionOffset } from './consumer-instance.ts';
 import type { ConsumerInstances, InstanceKey } from './consumer-instances.ts';
@@ -152,7 +152,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         signal: abortSignalOf(reply.raw, context.stopping),
       };
       const executor = context.executorOf(request);
-      const slices = context.scheduler.slices().begin();
+      const slices = context.timeBudget.slices().begin();
       const records = await queued(
         request,
         instance.read(limits, async (message) => {
@@ -166,7 +166,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       );
       return reply
         .type(`${contentTypeOf(format)}; charset=utf-8`)
-        .send(await listAsJson(records, (text) => text, context.scheduler));
+        .send(await listAsJson(records, (text) => text, context.timeBudget));
     },
   );
 }

@@ -2,9 +2,9 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
-import type { IsKept } from '../../json-text.ts';
-import { type JsonValue, shownJson } from '../../json-values.ts';
-import { conversion } from '../../message-texts.ts';
+import type { IsKept } from '../../json/json-text.ts';
+import { type JsonValue, shownJson } from '../../json/json-values.ts';
+import { conversion } from '../../messages/message-texts.ts';
 import { RestError } from '../rest-error.ts';
 import { RestCode } from './rest-error.ts';
 

@@ -3,13 +3,13 @@ import type { FastifyInstance } from 'fastify';
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../../protocol/constants.ts';
 import { isRetriable } from '../../../../../protocol/errors.ts';
 import type { TopicMetadata } from '../../../../client/cluster.ts';
-import { describeConfigs } from '../../../../client/configs.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
+import { describeConfigs } from '../../../../client/resources/configs.ts';
 import type { HttpContext } from '../../context.ts';
-import { toMessages } from '../../messages.ts';
+import { Schemas } from '../../json/schemas.ts';
+import { toMessages } from '../../messages/messages.ts';
+import { holdingShare } from '../../messages/schema-messages.ts';
 import { partition } from '../../open-api/schemas.ts';
-import { holdingShare } from '../../schema-messages.ts';
-import { Schemas } from '../../schemas.ts';
 import { RestError } from '../rest-error.ts';
 import { formatOf, toJsonValue } from './formats.ts';
 import { RestCode, restError } from './rest-error.ts';
@@ -120,7 +120,7 @@ async function configsOf(client: LocalClient, topic: string): Promise<Record<str
 }
 
 async function produce(
-  { scheduler }: HttpContext,
+  { timeBudget }: HttpContext,
   client: LocalClient,
   topic: string,
   body: unknown,
@@ -133,7 +133,7 @@ async function produce(
     value: toJsonValue(value, format, `records[${at}].value`),
     partition: onlyPartition ?? wanted ?? undefined,
   }));
-  const outcomes = await client.produce(topic, await toMessages(given, scheduler));
+  const outcomes = await client.produce(topic, await toMessages(given, timeBudget));
   return {
     offsets: outcomes.map(({ partition, offset, error }) => {
       if (error === null) return { partition, offset, error_code: null, error: null };

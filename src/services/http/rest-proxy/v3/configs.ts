@@ -1,7 +1,7 @@
 /** REST Proxy v3 routes for topic and broker configs. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
-import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/configs.ts';
+import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/resources/configs.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { objectOf } from '../../open-api/schemas.ts';

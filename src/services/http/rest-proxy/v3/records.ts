@@ -6,22 +6,22 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { parseInstant } from '../../../../client/iso-time.ts';
+import { parseInstant } from '../../../../client/consume/iso-time.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { Login } from '../../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../../context.ts';
-import { jsonParser } from '../../json-bodies.ts';
-import type { JsonPath } from '../../json-text.ts';
-import type { JsonValue } from '../../json-values.ts';
-import { toMessage } from '../../messages.ts';
+import { jsonParser } from '../../json/json-bodies.ts';
+import type { JsonPath } from '../../json/json-text.ts';
+import type { JsonValue } from '../../json/json-values.ts';
+import { parseInSlices } from '../../json/request-json.ts';
+import { Schemas } from '../../json/schemas.ts';
+import { mapInSlices } from '../../json/sliced-json.ts';
+import { toMessage } from '../../messages/messages.ts';
+import { holdingShare } from '../../messages/schema-messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { produceEach } from '../../produce-each.ts';
-import { parseInSlices } from '../../request-json.ts';
-import { holdingShare } from '../../schema-messages.ts';
-import { Schemas } from '../../schemas.ts';
+import { produceEach } from '../../produce/produce-each.ts';
 import type { Admitted } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
-import { mapInSlices } from '../../sliced-json.ts';
 import { RestError } from '../rest-error.ts';
 import { JsonStream, JsonStreamError } from './json-stream.ts';
 import type { Json } from './resource.ts';
@@ -75,7 +75,7 @@ interface Target {
 }
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
-  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.scheduler, isRecordData));
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.timeBudget, isRecordData));
   app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
@@ -86,7 +86,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
       throw new RestError(BATCH_ERROR, 'Batch entry IDs are not distinct.');
     }
     const reports = await holdingShare(request, context, async () =>
-      produce(target, await mapInSlices(entries, parsed, context.scheduler)),
+      produce(target, await mapInSlices(entries, parsed, context.timeBudget)),
     );
     const withIds = reports.map((report, at) => ({ id: idOf(entries[at], at), ...report }));
     reply.status(207);
@@ -136,13 +136,13 @@ function isRecordData(path: JsonPath): boolean {
 async function* reportsOf(
   target: Target & { readonly login: Login },
   body: Readable,
-  { config, scheduler }: HttpContext,
+  { config, timeBudget }: HttpContext,
   share: Admitted,
 ): AsyncGenerator<Report> {
   const stream = new JsonStream(config.httpRequestMaxBytes);
   const read = async (text: string): Promise<Parsed | RestError> => {
     try {
-      return parsed(await parseInSlices(text, isRecordData, scheduler.slices()));
+      return parsed(await parseInSlices(text, isRecordData, timeBudget.slices()));
     } catch (failure) {
       return failure instanceof SyntaxError
         ? badRequest(`a record is not JSON: ${failure.message}`)
@@ -161,7 +161,7 @@ async function* reportsOf(
         return;
       }
       heldBytes += chunk.length;
-      const reports = mapInSlices(stream.push(chunk), read, scheduler).then((records) => produce(target, records));
+      const reports = mapInSlices(stream.push(chunk), read, timeBudget).then((records) => produce(target, records));
       share.keepFor(reports);
       yield* await reports;
       const doneBytes = Math.max(0, heldBytes - stream.pendingChars);

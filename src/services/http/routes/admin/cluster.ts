@@ -3,9 +3,10 @@
 import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
 import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
-import { fromBrokers, readReport } from '../../../../client/reports.ts';
+import { fromBrokers, readReport } from '../../../../client/samsa/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
+import { Schemas } from '../../json/schemas.ts';
 import { history as historySchema } from '../../open-api/broker.ts';
 import {
   clusterHistory,
@@ -16,7 +17,6 @@ import {
 } from '../../open-api/cluster.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
-import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/configs.ts';
+import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/resources/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
 import { listenerBaseName, unitSynonyms } from '../../../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../../../common/config/catalogue/key.ts';

@@ -1,6 +1,6 @@
 /** Routes about the applications that use the cluster: their likely mistakes, their clients and their requests. */
 import type { FastifyInstance } from 'fastify';
-import { applicationFindings, connectedClients, readTrace } from '../../../../client/diagnostics.ts';
+import { applicationFindings, connectedClients, readTrace } from '../../../../client/samsa/diagnostics.ts';
 import type { HttpContext } from '../../context.ts';
 import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';

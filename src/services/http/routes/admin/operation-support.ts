@@ -1,7 +1,7 @@
 /** Helpers shared by the routes for long-running and short operations. */
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { type Address, parseAddress } from '../../../../client/client-config.ts';
+import { type Address, parseAddress } from '../../../../client/connection/client-config.ts';
 import { bytesPerSecondOf } from '../../../../common/config/units.ts';
 import type { HttpContext } from '../../context.ts';
 

@@ -1,5 +1,5 @@
 /** Converts Avro's logical types (decimals, dates and timestamps) to and from human-readable text. */
-import { parseDate, parseInstant } from '../../../../client/iso-time.ts';
+import { parseDate, parseInstant } from '../../../../client/consume/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
 import { numberOf } from '../json-tree.ts';
 import { exactInteger } from '../scalars.ts';

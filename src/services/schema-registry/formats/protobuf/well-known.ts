@@ -1,6 +1,6 @@
 /** The `google.protobuf` well-known types that have a special JSON representation. */
 import type protobuf from 'protobufjs';
-import { parseInstant } from '../../../../client/iso-time.ts';
+import { parseInstant } from '../../../../client/consume/iso-time.ts';
 import type { JsonTree } from '../json-tree.ts';
 
 /** A well-known type, such as `Timestamp`, whose JSON representation is a string. */

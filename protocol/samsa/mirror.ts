@@ -1,0 +1,245 @@
+/**
+ * Defines how batches are written to a mirror partition at their original offsets (ADR 0093). They are sent in a
+ * Produce request that uses one of the special transactional IDs below. The request carries batches in their stored
+ * form, and the first batch must start exactly at the log end offset.
+ */
+
+import { KafkaError } from '../errors.ts';
+import type { BatchView } from '../records/batch.ts';
+import { buildBatch } from '../records/builder.ts';
+import type { LegacyMessage } from '../records/legacy.ts';
+
+/** The mirror configs of a topic. */
+export interface MirrorTopicState {
+  readonly mirror: string;
+  readonly source: string;
+  readonly isStopping: boolean;
+  readonly error: string | null;
+  /** See `MIRROR_TOPIC_KEYS`. */
+  readonly startOffsets?: string | undefined;
+  readonly gaps?: string | undefined;
+  readonly overtaken?: string | undefined;
+}
+
+/** The mirror name given to the topics that `samsa restore` writes to. */
+export const RESTORE_MIRROR = 'restore';
+
+/**
+ * Whether a restore is still copying records into the topic. While that is the case, a consumer that read the topic
+ * might see only part of a transaction (ADR 0104).
+ */
+export function isBeingRestored(state: MirrorTopicState | null): boolean {
+  return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
+}
+
+/** An operation on the log of a mirror partition. */
+export type MirrorOperation = 'append' | 'stop';
+export type MirrorRequest = MirrorOperation | 'schedule';
+
+/**
+ * The special transactional ID that selects each mirror operation. An `append` request without records writes nothing,
+ * and returns the committed log end offset in the base offset field. A `stop` request aborts the open transactions of a
+ * topic that is being promoted. A `schedule` request has one uncompressed batch of message records from another
+ * cluster's __scheduled_messages, which are delivered after the promotion (ADR 0130).
+ */
+export const MIRROR_TRANSACTIONAL_IDS: Readonly<Record<MirrorRequest, string>> = {
+  append: '__samsa_mirror_append',
+  stop: '__samsa_mirror_stop',
+  schedule: '__samsa_mirror_schedule',
+};
+
+export function mirrorOperationOf(transactionalId: string | null): MirrorRequest | undefined {
+  if (transactionalId === MIRROR_TRANSACTIONAL_IDS.schedule) return 'schedule';
+  if (transactionalId === MIRROR_TRANSACTIONAL_IDS.append) return 'append';
+  return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
+}
+
+/**
+ * The start of the producer ID range used for mirrored batches. Clusters assign their own producer IDs sequentially
+ * from 0, so they never reach this range.
+ */
+const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
+/** The part of that range for each cluster that the batches have passed through. There is room for 4,096. */
+const IDS_PER_GENERATION = 2 ** 40;
+
+/**
+ * Maps a source producer ID to the ID under which its mirrored batches are stored. An ID that the source has itself
+ * copied moves on by one generation, so that it stays distinct from the source's own producers. Apply it only once.
+ */
+export function mirroredProducerId(producerId: number): number {
+  if (producerId < 0) return producerId;
+  const shift = isMirroredProducerId(producerId) ? IDS_PER_GENERATION : 0;
+  return (
+    FIRST_MIRRORED_PRODUCER_ID + (((producerId % FIRST_MIRRORED_PRODUCER_ID) + shift) % FIRST_MIRRORED_PRODUCER_ID)
+  );
+}
+
+export function isMirroredProducerId(producerId: number): boolean {
+  return producerId >= FIRST_MIRRORED_PRODUCER_ID;
+}
+
+export type KnownProducers = Pick<ReadonlySet<number>, 'has'>;
+
+/**
+ * Returns the ID under which a partition stores the batches of a source's producer. An ID that the partition already has
+ * stays as it is: that of an abort marker from this broker, or one that an earlier version did not shift. This merges no
+ * producers, because a source's log has the batches of older generations first.
+ */
+export function storedProducerId(producerId: number, known: KnownProducers): number {
+  return isMirroredProducerId(producerId) && known.has(producerId) ? producerId : mirroredProducerId(producerId);
+}
+
+/**
+ * The maximum number of offsets that one append may cover. A segment stores relative offsets in 31 bits, and an append
+ * never spans two segments.
+ */
+export const MAX_APPEND_OFFSETS = 2 ** 31 - 1;
+/**
+ * The size limit for one append, equal to the minimum allowed `segment.bytes`. An append exceeds it only if it consists
+ * of a single batch that is larger than the limit.
+ */
+const MAX_APPEND_BYTES = 1024 ** 2;
+
+/**
+ * The highest offset that a mirror or restore accepts: five years of 100,000 records per second. No checksum covers a
+ * base offset, and every 2^31 offsets need a segment even if they hold no records, so a corrupt one must be refused.
+ */
+const MAX_MIRRORED_OFFSET = 2 ** 44;
+/** A compressed message from before Kafka 0.11 is converted on the event loop. librdkafka put up to 10,000 in one. */
+const MAX_LEGACY_BYTES = 2 * 1024 ** 2;
+const MAX_LEGACY_MESSAGES = 10_000;
+/** Converting one of them takes as long as appending this many bytes. */
+const LEGACY_MESSAGE_WORK = 400;
+/** A transaction marker has 78 bytes. */
+const MAX_CONTROL_BYTES = 1024;
+
+/** Thrown for data from a mirror's source or an archive that would cost a broker far more than its size suggests. */
+class UnsafeSourceError extends KafkaError {
+  constructor(what: string, options?: ErrorOptions) {
+    super('INVALID_RECORD', `refusing to copy ${what}`, options);
+  }
+}
+
+/** @throws INVALID_RECORD */
+export function checkOffset(offset: number): void {
+  if (offset <= MAX_MIRRORED_OFFSET) return;
+  throw new UnsafeSourceError(`offset ${offset}: the highest offset that can be mirrored or restored is 2^44`);
+}
+
+/**
+ * Checks a batch from a mirror's source or an archive. Call it before reading the base offset. Returns the number of
+ * bytes that a broker processes to append the batch.
+ * @throws INVALID_RECORD
+ */
+export function checkSourceBatch(batch: BatchView): number {
+  return checked(batch).workBytes;
+}
+
+/** Also returns the inner messages of a compressed legacy message. */
+function checked(batch: BatchView): { readonly workBytes: number; readonly messages?: readonly LegacyMessage[] } {
+  const { lastOffset, sizeInBytes, compression } = batch;
+  checkOffset(lastOffset);
+  if (batch.isControl && (compression !== 'none' || sizeInBytes > MAX_CONTROL_BYTES)) {
+    throw new UnsafeSourceError(`the marker at offset ${lastOffset}: it is compressed or has ${sizeInBytes} bytes`);
+  }
+  if (batch.magic >= 2 || compression === 'none') return { workBytes: sizeInBytes };
+  try {
+    if (sizeInBytes > MAX_LEGACY_BYTES) throw new KafkaError('INVALID_RECORD', `it has ${sizeInBytes} bytes`);
+    const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
+    const isOrdered = messages.every(({ offset }, at) => offset < (messages[at + 1]?.offset ?? lastOffset + 1));
+    if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid))
+      throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
+    const workBytes = messages.reduce(
+      (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
+      sizeInBytes,
+    );
+    return { workBytes, messages };
+  } catch (cause) {
+    if (!(cause instanceof KafkaError)) throw cause;
+    throw new UnsafeSourceError(`the legacy message at offset ${lastOffset}: ${cause.message}`, { cause });
+  }
+}
+
+/**
+ * Converts a compressed legacy message, as compaction does. Every follower, share group and scan of the log would
+ * otherwise have to decompress it on the event loop, only to find its first offset.
+ */
+function storedBytes(batch: BatchView, inner: readonly LegacyMessage[] | undefined): Buffer {
+  if (inner === undefined) return batch.bytes();
+  const { baseOffset, lastOffsetDelta, compression, timestampType } = batch;
+  const messages = inner.map((each) => ({ ...each, offsetDelta: each.offset - baseOffset }));
+  // At gzip's default level, 2 MiB of some data take half a second.
+  const level = compression === 'gzip' ? { level: 1 } : {};
+  return buildBatch(messages, { baseOffset, lastOffsetDelta, compression, timestampType, ...level });
+}
+
+export interface MirrorAppend {
+  readonly records: Buffer;
+  readonly baseOffset: number;
+  readonly nextOffset: number;
+}
+
+/**
+ * Groups batches, given in offset order, into appends that extend a log without leaving gaps. Missing offsets are
+ * covered by empty batches like those that compaction leaves behind.
+ * @param endOffset the log end offset; no batch may start below it
+ * @param skipTo if the batches end before this offset, the log is padded up to it
+ * @throws INVALID_RECORD
+ */
+export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
+  let parts: Buffer[] = [];
+  let [bytes, workBytes] = [0, 0];
+  let [baseOffset, nextOffset] = [endOffset, endOffset];
+  for (const part of withoutGaps(batches, endOffset, skipTo)) {
+    const isFull = workBytes + part.workBytes > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
+    if (isFull && parts.length > 0) {
+      yield { records: join(parts, bytes), baseOffset, nextOffset };
+      [parts, bytes, workBytes, baseOffset] = [[], 0, 0, nextOffset];
+    }
+    const records = part.records();
+    parts.push(records);
+    bytes += records.length;
+    workBytes += part.workBytes;
+    ({ nextOffset } = part);
+  }
+  if (parts.length > 0) yield { records: join(parts, bytes), baseOffset, nextOffset };
+}
+
+interface Part extends Omit<MirrorAppend, 'records'> {
+  /** Called only after the previous append, because it may have to convert the batch. */
+  readonly records: () => Buffer;
+  /** See `checkSourceBatch`. */
+  readonly workBytes: number;
+}
+
+function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<Part> {
+  let offset = endOffset;
+  for (const batch of batches) {
+    const { workBytes, messages } = checked(batch);
+    const { baseOffset, nextOffset } = batch;
+    if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
+    yield { records: () => storedBytes(batch, messages), baseOffset, nextOffset, workBytes };
+    offset = nextOffset;
+  }
+  yield* emptyBatches(offset, skipTo);
+}
+
+function* emptyBatches(from: number, to: number): Generator<Part> {
+  checkOffset(to);
+  for (let baseOffset = from; baseOffset < to; baseOffset += MAX_APPEND_OFFSETS) {
+    const nextOffset = Math.min(to, baseOffset + MAX_APPEND_OFFSETS);
+    const records = buildBatch([], { baseOffset, lastOffsetDelta: nextOffset - baseOffset - 1 });
+    yield { records: () => records, baseOffset, nextOffset, workBytes: records.length };
+  }
+}
+
+/** Like `Buffer.concat`, but does not copy parts that are already adjacent in memory. */
+function join(parts: readonly Buffer[], bytes: number): Buffer {
+  const { buffer, byteOffset } = parts[0]!;
+  let end = byteOffset;
+  for (const part of parts) {
+    if (part.buffer !== buffer || part.byteOffset !== end) return Buffer.concat(parts, bytes);
+    end += part.length;
+  }
+  return Buffer.from(buffer, byteOffset, bytes);
+}

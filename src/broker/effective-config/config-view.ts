@@ -1,0 +1,412 @@
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  type BrokerReports,
+  encodeReport,
+  REPORT_KEYS,
+  type ReportName,
+} from '../../../protocol/samsa/broker-reports.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
+import { findTopicKey } from '../../common/config/topic-keys.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { buildBrokerConfig } from '../config/broker-config-builder.ts';
+import { validateClientMetricsConfigs } from '../config/client-metrics-config.ts';
+import {
+  type ConfigEntry,
+  type DynamicConfigs,
+  describeBrokerConfigs,
+  describeClientMetricsConfigs,
+  describeClusterConfigs,
+  describeGroupConfigs,
+  describeLoggers,
+  describeReport,
+  describeTopicConfigs,
+  NO_DYNAMIC_CONFIGS,
+} from '../config/describe.ts';
+import { validateBrokerConfigs } from '../config/dynamic-config.ts';
+import { validateGroupConfigs } from '../config/group-config.ts';
+import { AUTHORIZER_KEYS } from '../config/security/authorizer-config.ts';
+import { REMOTE_STORAGE_ENABLE, staysLocal } from '../config/tiered-storage.ts';
+import {
+  brokerDefault,
+  logConfigFor,
+  newTopicOverrides,
+  storedTopicDefault,
+  validateTopicConfigs,
+} from '../config/topic-config.ts';
+import type { ListenerConfigChanges } from '../handlers/context.ts';
+import type { CleanerConfig } from '../log/compaction/log-cleaner.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import { replicasByDefault } from '../metadata/control/replica-placement.ts';
+import { invalidTopicName } from '../metadata/control/topic-names.ts';
+import type { ControllerConfig } from '../metadata/controller-config.ts';
+import type { Configs, MetadataImage } from '../metadata/image/image.ts';
+import { cleanerConfig } from './component-options.ts';
+import { growingTopics, safeMinInsyncReplicas } from './coordinator-topics.ts';
+
+/** Apache Kafka applies the listener configs at runtime. It accepts the authorizer configs, and ignores them. */
+const RESTART_REQUIRED = ['listeners', 'listener.security.protocol.map', ...AUTHORIZER_KEYS];
+
+const DEFAULT_REPLICAS = 'default.replication.factor';
+const NO_OVERRIDES: Configs = new Map();
+
+/** The effective configuration: the broker's static config plus the dynamic configs from the metadata. */
+export class ConfigView {
+  readonly #config: BrokerConfig;
+  readonly #loggers: Pick<LoggerLevels, 'levels'>;
+  readonly #logger: Logger;
+  /** The cached effective configuration. It is rebuilt only after changes. */
+  #current: (DynamicConfigs & { readonly config: BrokerConfig }) | undefined;
+  #logConfigs: { readonly of: BrokerConfig | undefined; readonly byOverrides: WeakMap<Configs, LogConfig> } = {
+    of: undefined,
+    byOverrides: new WeakMap(),
+  };
+  /**
+   * Caches the DescribeConfigs entries for each resource type until the broker configs change. All resources that have
+   * no overrides share these entries. Entries for resources with overrides are not cached, because each set takes 11 KB
+   * and clients can create any number of such resources.
+   */
+  #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
+    ...NO_DYNAMIC_CONFIGS,
+    byType: new Map(),
+  };
+  readonly #reports = new Map<string, () => string>();
+  #image: () => MetadataImage | undefined = () => undefined;
+
+  constructor(config: BrokerConfig, loggers: Pick<LoggerLevels, 'levels'>, logger: Logger) {
+    this.#config = config;
+    this.#loggers = loggers;
+    this.#logger = logger;
+  }
+
+  /** Starts applying the dynamic configs from the metadata image. */
+  follow(image: () => MetadataImage): void {
+    this.#image = image;
+  }
+
+  get controllerConfig(): ControllerConfig {
+    const { nodeId, brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#config;
+    const { numPartitions, defaultReplicationFactor, minInsyncReplicas, uncleanLeaderElectionEnable } = this.#config;
+    return {
+      nodeId,
+      brokerSessionTimeoutMs,
+      metadataMaxIdleIntervalMs,
+      tokens: {
+        secretKey: this.#config.delegationTokenSecretKey,
+        maxLifetimeMs: this.#config.delegationTokenMaxLifetimeMs,
+        expiryTimeMs: this.#config.delegationTokenExpiryTimeMs,
+        expiryCheckIntervalMs: this.#config.delegationTokenExpiryCheckIntervalMs,
+      },
+      numPartitions,
+      defaultReplicationFactor: this.#config.original(DEFAULT_REPLICAS) === undefined ? null : defaultReplicationFactor,
+      minInsyncReplicas,
+      safeMinInsyncReplicas: safeMinInsyncReplicas(this.#config),
+      uncleanLeaderElectionEnable,
+      leaderImbalanceCheckIntervalMs: this.#config.autoLeaderRebalanceEnable
+        ? this.#config.leaderImbalanceCheckIntervalSeconds * 1000
+        : null,
+      uncleanLeaderElectionIntervalMs: this.#config.uncleanLeaderElectionIntervalMs,
+      growingTopics: growingTopics(this.#config),
+      validateConfigs: (resourceType, name, configs, before) => this.#validate(resourceType, name, configs, before),
+      newTopicConfigs: (name, wanted) => newTopicOverrides(this.current(), name, wanted),
+      storedTopicDefault: (name, key, change) => storedTopicDefault(this.current(), name, key, change),
+      isListConfig: (resourceType, key) => catalogueKey(resourceType, key)?.type === 'LIST',
+      defaultConfig: (resourceType, key) => {
+        const { settings } = this.#config;
+        if (resourceType === ConfigResourceType.BROKER) return settings.text(key) ?? undefined;
+        return findTopicKey(key) === undefined ? undefined : (topicDefault(settings, key) ?? undefined);
+      },
+    };
+  }
+
+  /**
+   * Returns a topic's log configuration. Topics with identical configs share one object to save memory, since a broker
+   * can have thousands of logs.
+   */
+  logConfig(topic: string): LogConfig {
+    const current = this.current();
+    if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
+    const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
+    const { byOverrides } = this.#logConfigs;
+    const config = getOrInsert(byOverrides, overrides, () => logConfigFor(current, overrides));
+    // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
+    if (config.tiering === null || !staysLocal(topic)) return config;
+    return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
+  }
+
+  /**
+   * The rate limit for moving replicas between log directories, as set by `kafka-reassign-partitions
+   * --replica-alter-log-dirs-throttle`. It cannot be set as a static config.
+   */
+  logDirMoveBytesPerSecond(): number {
+    const altered = this.#dynamic().broker.get('replica.alter.log.dirs.io.max.bytes.per.second');
+    return altered === undefined ? Number.POSITIVE_INFINITY : Math.max(Number(altered), 1);
+  }
+
+  /**
+   * The replication rate limit, as set by `kafka-reassign-partitions --throttle` for this broker or for the whole
+   * cluster.
+   */
+  replicationBytesPerSecond(role: 'leader' | 'follower'): number {
+    const key = `${role}.replication.throttled.rate`;
+    const { broker, clusterDefault } = this.#dynamic();
+    return Number(broker.get(key) ?? clusterDefault.get(key) ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** The keys of all dynamic configs, per-broker and cluster-wide. */
+  alteredKeys(): ReadonlySet<string> {
+    const { broker, clusterDefault } = this.#dynamic();
+    return new Set([...clusterDefault.keys(), ...broker.keys()]);
+  }
+
+  isCordoned(logDir: string): boolean {
+    return this.current().cordonedLogDirs.includes(logDir);
+  }
+
+  cleanerConfig(): CleanerConfig {
+    return cleanerConfig(this.current().settings);
+  }
+
+  /**
+   * Registers a report: when a DescribeConfigs request for this broker asks for the report's config key, the result of
+   * `read()` is returned as the value (ADR 0054).
+   */
+  report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
+    this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
+  }
+
+  reports(keys: readonly string[]): ConfigEntry[] {
+    return [...this.#reports].flatMap(([key, read]) => (keys.includes(key) ? [describeReport(key, read())] : []));
+  }
+
+  /**
+   * Returns the DescribeConfigs entries for a resource. Throws `KafkaError` if the resource does not exist or its type
+   * is unknown.
+   */
+  describe(resourceType: number, name: string): ConfigEntry[] {
+    switch (resourceType) {
+      case ConfigResourceType.TOPIC:
+        return this.#describeTopic(name);
+      case ConfigResourceType.BROKER:
+        if (name === '') return describeClusterConfigs(this.#dynamic());
+        this.#checkOwnId(name, `${this.#config.nodeId} or empty string,`);
+        return this.#withReplicasByDefault(
+          this.#described(resourceType, NO_OVERRIDES, (_, dynamic) => describeBrokerConfigs(this.#config, dynamic)),
+        );
+      case ConfigResourceType.BROKER_LOGGER:
+        if (name === '') throw new KafkaError('INVALID_REQUEST', 'Broker id must not be empty');
+        this.#checkOwnId(name, String(this.#config.nodeId));
+        return describeLoggers(this.#loggers.levels());
+      case ConfigResourceType.CLIENT_METRICS:
+        if (name === '') {
+          throw new KafkaError('INVALID_REQUEST', 'Client metrics subscription name must not be empty');
+        }
+        return this.#described(resourceType, this.#configsOf(resourceType, name), describeClientMetricsConfigs);
+      case ConfigResourceType.GROUP:
+        if (name === '') throw new KafkaError('INVALID_REQUEST', 'Group name must not be empty');
+        return this.#described(resourceType, this.#configsOf(resourceType, name), (own, dynamic) =>
+          describeGroupConfigs(this.#config, own, dynamic),
+        );
+      default:
+        throw new KafkaError('INVALID_REQUEST', `Unexpected resource type ${resourceType} for resource ${name}`);
+    }
+  }
+
+  describeNewTopic(
+    name: string,
+    wanted: readonly { readonly name: string; readonly value: string | null }[],
+  ): ConfigEntry[] {
+    const named = new Map<string, string>(this.#image()?.configs(ConfigResourceType.TOPIC, name) ?? []);
+    for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
+    const overrides = newTopicOverrides(this.current(), name, named);
+    if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
+    // Return the overrides verbatim. Only DescribeConfigs normalizes values, for example 0 to 0.0.
+    return describeTopicConfigs(this.#config, overrides, this.#dynamic()).map((entry) =>
+      entry.isSensitive || entry.isDefault ? entry : { ...entry, value: overrides.get(entry.name) ?? entry.value },
+    );
+  }
+
+  /**
+   * If `default.replication.factor` is not set, fills in the replication factor that a topic would get if it were
+   * created now.
+   */
+  #withReplicasByDefault(entries: ConfigEntry[]): ConfigEntry[] {
+    const image = this.#image();
+    if (image === undefined || this.#config.original(DEFAULT_REPLICAS) !== undefined) return entries;
+    const value = String(replicasByDefault(image.brokers.values()));
+    return entries.map((entry) =>
+      entry.name === DEFAULT_REPLICAS
+        ? { ...entry, value, synonyms: entry.synonyms.map((synonym) => ({ ...synonym, value })) }
+        : entry,
+    );
+  }
+
+  #checkOwnId(name: string, expected: string): void {
+    if (!/^[+-]?\d+$/.test(name)) {
+      throw new KafkaError('INVALID_REQUEST', `Broker id must be an integer, but it is: ${name}`);
+    }
+    if (Number(name) !== this.#config.nodeId) {
+      throw new KafkaError('INVALID_REQUEST', `Unexpected broker id, expected ${expected} but received ${name}`);
+    }
+  }
+
+  #validate(
+    resourceType: number,
+    name: string,
+    configs: ReadonlyMap<string, string>,
+    before: ReadonlyMap<string, string> = NO_OVERRIDES,
+  ): void {
+    switch (resourceType) {
+      case ConfigResourceType.TOPIC:
+        validateTopicConfigs(this.current(), configs, { topic: name, before });
+        break;
+      case ConfigResourceType.BROKER:
+        // Skip configs that are meant for another broker. Each broker validates its own configs before it forwards them
+        // to the controller.
+        if (name !== '' && Number(name) !== this.#config.nodeId) break;
+        validateBrokerConfigs(this.current().settings, name, configs);
+        this.#checkRunnable(name, configs, before);
+        break;
+      case ConfigResourceType.GROUP:
+        validateGroupConfigs(this.current().settings, configs);
+        break;
+      case ConfigResourceType.CLIENT_METRICS:
+        validateClientMetricsConfigs(configs);
+        break;
+    }
+  }
+
+  #configsOf(resourceType: number, name: string): Configs {
+    return this.#image()?.configs(resourceType, name) ?? NO_OVERRIDES;
+  }
+
+  #describeTopic(name: string): ConfigEntry[] {
+    const reason = invalidTopicName(name);
+    if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
+    const image = this.#image();
+    if (image?.topicsByName.has(name) !== true)
+      throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
+    return this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
+  }
+
+  #describedTopic(configs: Configs): ConfigEntry[] {
+    return this.#described(ConfigResourceType.TOPIC, configs, (own, dynamic) =>
+      describeTopicConfigs(this.#config, own, dynamic),
+    );
+  }
+
+  #described(
+    resourceType: number,
+    own: Configs,
+    describe: (own: Configs, dynamic: DynamicConfigs) => ConfigEntry[],
+  ): ConfigEntry[] {
+    const dynamic = this.#dynamic();
+    if (own.size > 0) return describe(own, dynamic);
+    const { broker, clusterDefault } = this.#descriptions;
+    if (dynamic.broker !== broker || dynamic.clusterDefault !== clusterDefault) {
+      this.#descriptions = { ...dynamic, byType: new Map() };
+    }
+    const { byType } = this.#descriptions;
+    return getOrInsert(byType, resourceType, () => describe(own, dynamic));
+  }
+
+  #dynamic(): DynamicConfigs {
+    const image = this.#image();
+    if (image === undefined) return NO_DYNAMIC_CONFIGS;
+    return {
+      broker: image.configs(ConfigResourceType.BROKER, String(this.#config.nodeId)),
+      clusterDefault: image.configs(ConfigResourceType.BROKER, ''),
+    };
+  }
+
+  /** The broker's static configuration with all dynamic configs applied. */
+  current(): BrokerConfig {
+    const { broker, clusterDefault } = this.#dynamic();
+    if (broker.size === 0 && clusterDefault.size === 0) return this.#config;
+    const last = this.#current;
+    if (last?.broker === broker && last.clusterDefault === clusterDefault) return last.config;
+    const config = this.#withUsable(new Map([...clusterDefault, ...broker]));
+    this.#current = { broker, clusterDefault, config };
+    return config;
+  }
+
+  /**
+   * Returns the broker configuration with `altered` applied. Throws `ConfigError` if the result is invalid for the
+   * broker or for its topics.
+   */
+  #with(altered: ReadonlyMap<string, string>): BrokerConfig {
+    const config = buildBrokerConfig(this.#config.settings.with(altered), this.#config.clusterId);
+    logConfigFor(config, NO_OVERRIDES);
+    return config;
+  }
+
+  /**
+   * Applies the dynamic configs, skipping any that were stored by Apache Kafka and are invalid in Samsa. As in Kafka,
+   * an invalid dynamic config must not prevent the broker from starting.
+   */
+  #withUsable(altered: ReadonlyMap<string, string>): BrokerConfig {
+    try {
+      return this.#with(altered);
+    } catch {
+      let config = this.#config;
+      const usable = new Map<string, string>();
+      for (const [key, value] of altered) {
+        try {
+          config = this.#with(new Map([...usable, [key, value]]));
+          usable.set(key, value);
+        } catch (err) {
+          this.#logger.error(
+            { err, key },
+            `the value of ${key} in the metadata is invalid for this broker and was ignored`,
+          );
+        }
+      }
+      return config;
+    }
+  }
+
+  /** Returns the settings that this broker would have if the given config changes were applied. */
+  settingsAfter({ changes, replacesAll }: ListenerConfigChanges): Settings {
+    const { broker, clusterDefault } = this.#dynamic();
+    const altered = new Map([...clusterDefault, ...(replacesAll ? [] : broker)]);
+    for (const [key, value] of changes) {
+      if (value === null) altered.delete(key);
+      else altered.set(key, value);
+    }
+    return this.#config.settings.with(altered);
+  }
+
+  /** Throws if a broker cannot run with these configs. */
+  #checkRunnable(name: string, configs: Configs, before: Configs): void {
+    const fixed = RESTART_REQUIRED.find(
+      (key) => configs.has(key) && ![before.get(key), this.#config.original(key)].includes(configs.get(key)),
+    );
+    if (fixed !== undefined) {
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `Samsa cannot update ${fixed} dynamically; set it in the broker configuration and restart`,
+      );
+    }
+    const { broker, clusterDefault } = this.#dynamic();
+    try {
+      this.#with(name === '' ? new Map([...configs, ...broker]) : new Map([...clusterDefault, ...configs]));
+    } catch (cause) {
+      if (!(cause instanceof ConfigError)) throw cause;
+      throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
+    }
+  }
+}
+
+function catalogueKey(resourceType: number, key: string): { readonly type: string } | undefined {
+  if (resourceType === ConfigResourceType.TOPIC) return findTopicKey(key);
+  // Kafka does not treat group and client metrics configs as lists, so they do not support APPEND.
+  return resourceType === ConfigResourceType.BROKER ? findBrokerKey(key) : undefined;
+}
+
+function topicDefault(settings: Settings, key: string): string | null {
+  return brokerDefault(settings, key as Parameters<typeof brokerDefault>[1]);
+}

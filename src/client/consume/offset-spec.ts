@@ -1,0 +1,83 @@
+/** Parses and resolves the partition positions that users specify, such as `earliest`, an offset or a time. */
+
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
+import { parseDate } from './iso-time.ts';
+import { type Isolation, listOffsets } from './offsets.ts';
+
+export type OffsetSpec =
+  | { readonly kind: 'earliest' | 'latest' }
+  | { readonly kind: 'offset'; readonly offset: number }
+  /** The position that is `count` records before the end of the partition. */
+  | { readonly kind: 'fromEnd'; readonly count: number }
+  /** The first record at or after this timestamp (milliseconds since the epoch). */
+  | { readonly kind: 'time'; readonly timestamp: number };
+
+/** Describes the formats that `parseOffsetSpec` accepts. Used in error messages. */
+export const OFFSET_SPECS =
+  'use earliest, latest, an offset, -N for the last N, ' +
+  's@MILLISECONDS, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago';
+
+const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+
+/**
+ * Parses `earliest`, `beginning`, `latest`, `end`, an offset, `-N`, kcat's `s@1700000000000`, or a time that
+ * `parseTime` accepts. Returns undefined otherwise.
+ */
+export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undefined {
+  if (text === 'earliest' || text === 'beginning') return { kind: 'earliest' };
+  if (text === 'latest' || text === 'end') return { kind: 'latest' };
+  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
+  if (/^-\d{1,15}$/.test(text)) return { kind: 'fromEnd', count: -Number(text) };
+  const stamp = /^s@(\d{1,15})$/.exec(text);
+  const timestamp = stamp === null ? parseTime(text, nowMs) : Number(stamp[1]);
+  return timestamp === undefined ? undefined : { kind: 'time', timestamp };
+}
+
+/**
+ * Parses an ISO date, or a relative time such as `5m` for five minutes ago (with the unit `s`, `m`, `h` or `d`), into
+ * milliseconds since the epoch. The result is never negative, because negative timestamps have special meanings in
+ * Kafka requests.
+ */
+export function parseTime(text: string, nowMs: number): number | undefined {
+  const ago = /^(\d{1,9})([smhd])$/.exec(text);
+  if (ago !== null) return Math.max(0, nowMs - Number(ago[1]) * UNIT_MS[ago[2] as keyof typeof UNIT_MS]);
+  const timestamp = parseDate(text.slice(0, 10)) === undefined ? Number.NaN : Date.parse(text);
+  return Number.isNaN(timestamp) ? undefined : Math.max(0, timestamp);
+}
+
+/** The offset for each `topic-partition`, clamped to the partition's start and end offsets for this isolation level. */
+export async function resolveOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  spec: OffsetSpec,
+  isolation?: Isolation,
+): Promise<Map<string, number>> {
+  const starts = await listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
+  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP, isolation);
+  const times = spec.kind === 'time' ? await listOffsets(cluster, partitions, spec.timestamp) : undefined;
+  return new Map(
+    partitions.map((each) => {
+      const name = partitionName(each);
+      const start = starts.get(name) ?? 0;
+      const end = ends.get(name) ?? start;
+      return [name, Math.min(Math.max(offsetWithin(spec, start, end, times?.get(name) ?? -1), start), end)];
+    }),
+  );
+}
+
+function offsetWithin(spec: OffsetSpec, start: number, end: number, atTime: number): number {
+  switch (spec.kind) {
+    case 'earliest':
+      return start;
+    case 'latest':
+      return end;
+    case 'offset':
+      return spec.offset;
+    case 'fromEnd':
+      return end - spec.count;
+    case 'time':
+      return atTime < 0 ? end : atTime;
+  }
+}

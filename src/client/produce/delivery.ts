@@ -1,0 +1,240 @@
+import { errorName, isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import type { NewRecord } from '../../../protocol/records/batch.ts';
+import { CANCEL_HEADER, isScheduleHeader, scheduleId } from '../../../protocol/samsa/scheduling.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { errorOf, requestError } from '../errors.ts';
+import { recordSizeBound } from '../messages.ts';
+
+/** The maximum uncompressed batch size. A batch is split if the topic's `max.message.bytes` is smaller. */
+const BATCH_BYTES = 512 * 1024;
+
+/** The result of producing a message. It was written if `error` is null. */
+export interface ProduceOutcome {
+  readonly partition: number;
+  /**
+   * The message's offset, or −1 if there was an error or the message was scheduled for later delivery. For a
+   * cancellation, this field holds the number of cancelled messages instead.
+   */
+  readonly offset: number;
+  /**
+   * The message's timestamp, in milliseconds since the Unix epoch. If the topic uses LogAppendTime, the broker assigns
+   * it.
+   */
+  readonly timestamp: number;
+  /** The ID of a delayed message. */
+  readonly id?: string;
+  readonly error: KafkaError | null;
+}
+
+/** A message with its assigned partition. */
+export interface PlacedRecord {
+  readonly partition: number;
+  readonly record: NewRecord;
+  /** If set, the message cannot be sent, and this error explains why. */
+  readonly refusal?: KafkaError | undefined;
+}
+
+/** Records for one partition that are sent as one batch. */
+export interface PartitionBatch {
+  readonly partition: number;
+  readonly records: readonly NewRecord[];
+  /** Whether the batch is addressed to the broker's message scheduler. See `SCHEDULER_REQUEST_OFFSET`. */
+  readonly isForScheduler?: boolean;
+  /** Whether an earlier attempt may have written the batch, so that it must keep its sequence number. */
+  readonly mayBeWritten?: boolean;
+}
+
+export interface BatchResponse {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+  readonly baseOffset: number;
+  /**
+   * The time at which the broker appended the batch, or −1 if the records keep the timestamps that the producer gave
+   * them.
+   */
+  readonly logAppendTimeMs: number;
+}
+
+/**
+ * Produce responses by partition. A `KafkaError` means that no response arrived, so the batch may or may not have been
+ * written.
+ */
+export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
+
+/**
+ * Sends at most one batch per partition and returns the response for each. If it rejects with a `KafkaError`, that
+ * error applies to all batches.
+ */
+export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
+
+/** Errors that a single bad record can cause for its whole batch, e.g. a keyless record in a compacted topic. */
+const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
+
+const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
+
+/** A batch of records for one partition. The records are identified by their indexes in the full record list. */
+interface Batch {
+  readonly partition: number;
+  readonly places: readonly number[];
+  /** Whether an earlier attempt may have written the batch. Stays set even if a later attempt is rejected. */
+  readonly mayBeWritten?: boolean;
+}
+
+/**
+ * Delivers records in order, with at most one batch in flight per partition, and returns a result for each record. Like
+ * the Java client, it splits a batch in half if the batch is too large for the topic (KIP-126). If a batch fails but
+ * may nevertheless have been written, the partition's later batches are failed too, so that they can all be retried in
+ * order.
+ */
+export class Delivery {
+  readonly topic: string;
+  readonly #placed: readonly PlacedRecord[];
+  readonly #outcomes: ProduceOutcome[];
+  readonly #splitErrors: readonly string[];
+  #waiting: Map<number, Batch[]>;
+
+  /**
+   * @param failsAlone whether to also split batches that are rejected for containing an invalid record, so that one
+   * caller's bad record does not cause another caller's records to fail
+   */
+  constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
+    this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];
+    this.topic = topic;
+    this.#placed = placed;
+    this.#outcomes = placed.map(({ partition, record: { timestamp }, refusal: error = null }) => ({
+      partition,
+      offset: -1,
+      timestamp,
+      error,
+    }));
+    this.#waiting = batchesByPartition(placed);
+  }
+
+  get recordCount(): number {
+    return this.#placed.length;
+  }
+
+  /**
+   * Whether there is any batch that may or may not have been written. An idempotent producer can safely resend such a
+   * batch.
+   */
+  get isUnsettled(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** The error of a batch that may or may not have been written, or null if there is no such batch. */
+  get doubt(): KafkaError | null {
+    const [batches] = this.#waiting.values();
+    return batches === undefined ? null : this.#outcomes[batches[0]!.places[0]!]!.error;
+  }
+
+  /** Sends all records that have no final result yet. */
+  async send(send: SendBatches): Promise<ProduceOutcome[]> {
+    const waiting = this.#waiting;
+    const unsettled = new Map<number, Batch[]>();
+    while (waiting.size > 0) {
+      const wave: Batch[] = [];
+      for (const [partition, batches] of waiting) {
+        wave.push(batches.shift()!);
+        if (batches.length === 0) waiting.delete(partition);
+      }
+      const sent = send(
+        wave.map(({ places, ...batch }) => ({
+          ...batch,
+          records: places.map((place) => this.#placed[place]!.record),
+          isForScheduler: kindOf(this.#placed[places[0]!]!.record) !== 'ordinary',
+        })),
+      );
+      const responses = await sent.catch(requestError);
+      for (const batch of wave) {
+        const { partition } = batch;
+        const given = responses instanceof KafkaError ? responses : responses.get(partition);
+        const response = given ?? pending(this.topic, partition);
+        const error = response instanceof KafkaError ? response : errorOf(response);
+        const behind = waiting.get(partition) ?? [];
+        if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
+          // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
+          // reuse its sequence numbers.
+          waiting.set(partition, [...halves(batch), ...behind]);
+        } else if (error !== null && !isRefused(batch, response)) {
+          waiting.delete(partition);
+          unsettled.set(partition, [{ ...batch, mayBeWritten: true }, ...behind]);
+          for (const each of [batch, ...behind]) this.#settle(each, response, error);
+        } else this.#settle(batch, response, error);
+      }
+    }
+    this.#waiting = unsettled;
+    return this.#outcomes;
+  }
+
+  #settle({ places }: Batch, response: BatchResponse | KafkaError, error: KafkaError | null): void {
+    const { baseOffset, logAppendTimeMs } = response instanceof KafkaError ? UNWRITTEN : response;
+    places.forEach((place, i) => {
+      const { partition, record } = this.#placed[place]!;
+      const isScheduled = error === null && kindOf(record) === 'scheduled';
+      this.#outcomes[place] = {
+        partition,
+        offset: error === null && !isScheduled ? baseOffset + i : -1,
+        ...(isScheduled && { id: scheduleId(this.topic, partition, baseOffset + i) }),
+        timestamp: logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs,
+        error,
+      };
+    });
+  }
+}
+
+type RecordKind = 'ordinary' | 'scheduled' | 'cancellation';
+
+function kindOf({ headers = [], key, value }: NewRecord): RecordKind {
+  if (headers.some(isScheduleHeader)) return 'scheduled';
+  const hasOnlyCancelHeader = headers.length === 1 && headers[0]!.key === CANCEL_HEADER;
+  return key === null && value === null && hasOnlyCancelHeader ? 'cancellation' : 'ordinary';
+}
+
+/**
+ * Groups the records into batches for each partition. Records of different kinds (see `RecordKind`) never share a
+ * batch, and each cancellation gets a batch of its own.
+ */
+function batchesByPartition(placed: readonly PlacedRecord[]): Map<number, Batch[]> {
+  const byPartition = new Map<number, { kind: RecordKind; bytes: number; places: number[] }[]>();
+  placed.forEach(({ partition, record, refusal }, place) => {
+    if (refusal !== undefined) return;
+    const batches = getOrInsert(byPartition, partition, () => []);
+    const bytes = recordSizeBound(record);
+    const kind = kindOf(record);
+    const last = kind === 'cancellation' ? undefined : batches.findLast((batch) => batch.kind === kind);
+    if (last === undefined || last.bytes + bytes > BATCH_BYTES) {
+      batches.push({ kind, bytes, places: [place] });
+    } else {
+      last.bytes += bytes;
+      last.places.push(place);
+    }
+  });
+  return new Map(
+    [...byPartition].map(([partition, batches]) => [partition, batches.map(({ places }) => ({ partition, places }))]),
+  );
+}
+
+function halves(batch: Batch): Batch[] {
+  const { places } = batch;
+  const middle = Math.ceil(places.length / 2);
+  return [
+    { ...batch, places: places.slice(0, middle) },
+    { ...batch, places: places.slice(middle) },
+  ];
+}
+
+/**
+ * Whether the batch has failed for good, and will not be resent as it is. After any other error, the leader may have
+ * appended it, e.g. before losing leadership.
+ */
+export function isRefused(batch: Pick<Batch, 'mayBeWritten'>, response: BatchResponse | KafkaError): boolean {
+  if (batch.mayBeWritten === true || response instanceof KafkaError) return false;
+  const error = errorName(response.errorCode);
+  return error !== 'NONE' && !isRetriable(error) && error !== 'UNKNOWN_SERVER_ERROR';
+}
+
+function pending(topic: string, partition: number): KafkaError {
+  return new KafkaError('NETWORK_EXCEPTION', `the broker's response is missing ${partitionName({ topic, partition })}`);
+}

@@ -1,0 +1,219 @@
+import { ErrorCode, errorName, isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { noReplicaMessage, PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { CompressionType } from '../../../protocol/records/compression.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { Cluster } from '../cluster.ts';
+import { groupByLeader } from '../consume/offsets.ts';
+import { requestError } from '../errors.ts';
+import { type Message, recordSizeBound, toRecord } from '../messages.ts';
+import {
+  type BatchResponse,
+  type BatchResponses,
+  Delivery,
+  type PartitionBatch,
+  type ProduceOutcome,
+  type SendBatches,
+} from './delivery.ts';
+import { IdempotentProducer } from './idempotent-producer.ts';
+import { partitionForKey, StickyPartitions } from './partitioner.ts';
+
+const DEFAULT_TIMEOUT_MS = 30_000;
+const NEW_PARTITION_BACKOFF_MS = 20;
+
+/**
+ * Options of `produce`.
+ * @example await broker.produce('orders', { value: 'tea' }, { acks: 1, compression: 'gzip' });
+ */
+export interface ProduceOptions {
+  /** The acknowledgements required. Default: −1, which means all in-sync replicas. */
+  readonly acks?: 1 | -1;
+  readonly timeoutMs?: number;
+  /** The compression codec. Default: no compression. */
+  readonly compression?: CompressionType;
+  /** Whether to create a missing topic if `auto.create.topics.enable` allows it. Default: true. */
+  readonly allowAutoTopicCreation?: boolean;
+  /** Whether to still write the rest of a batch if the broker rejects one message as invalid. Default: false. */
+  readonly failsAlone?: boolean;
+}
+
+interface ProducerOptions extends ProduceOptions {
+  /** How long a topic's partition count is cached. Caching it avoids a Metadata request for every send. Default: 0. */
+  readonly metadataMaxAgeMs?: number;
+  /** How long `deliver` waits for a leader to create a partition that the metadata already lists. Default: 0. */
+  readonly newPartitionTimeoutMs?: number;
+}
+
+/** Produces records to partition leaders. */
+export class Producer {
+  readonly #cluster: Cluster;
+  readonly #options: ProducerOptions;
+  readonly #sticky: StickyPartitions;
+  readonly #partitionCounts = new Map<string, { readonly count: number; readonly expiresMs: number }>();
+  #identity: IdempotentProducer | undefined;
+
+  constructor(cluster: Cluster, options: ProducerOptions = {}) {
+    this.#cluster = cluster;
+    this.#options = options;
+    this.#sticky = new StickyPartitions(cluster.ports.random);
+  }
+
+  /**
+   * Appends messages to a topic, preserving order within each partition. Returns a result for each message. Retries
+   * transient errors idempotently. Rejects on topic-level errors. Await each call before making the next, since
+   * concurrent calls would use the same sequence numbers.
+   */
+  async send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
+    const delivery = await this.prepare(topic, messages);
+    const identity = this.#identity ?? (await IdempotentProducer.init(this.#cluster));
+    this.#identity = undefined;
+    const outcomes = await this.settle(delivery, identity);
+    // Do not reuse a producer whose last batch has an unknown outcome: a new batch with the same sequence could be
+    // dropped as a duplicate.
+    if (!delivery.isUnsettled) this.#identity = identity;
+    return outcomes;
+  }
+
+  /** Sends all records, and retries any without a final result until the retry timeout expires. */
+  async settle(delivery: Delivery, identity: IdempotentProducer): Promise<ProduceOutcome[]> {
+    let outcomes: ProduceOutcome[] = [];
+    try {
+      await this.#cluster.retrying(async () => {
+        outcomes = await this.deliver(delivery, this.#options, identity);
+        const { doubt } = delivery;
+        // The topic may have been deleted since its partition count was cached. Request its metadata, which recreates
+        // the topic if auto-creation is enabled.
+        if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic))
+          await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
+        if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;
+      });
+    } catch (failure) {
+      if (!(failure instanceof KafkaError) && outcomes.every(({ error }) => error !== null)) throw failure;
+    }
+    return outcomes;
+  }
+
+  /**
+   * Prepares messages for delivery. Messages without an explicit partition are partitioned as by the Java client's
+   * default partitioner. Rejects on topic-level errors.
+   */
+  async prepare(
+    topic: string,
+    messages: readonly Message[],
+    { allowAutoTopicCreation = true, failsAlone = false }: ProduceOptions = this.#options,
+  ): Promise<Delivery> {
+    const length = this.#knownCount(topic, messages) ?? (await this.#countPartitions(topic, allowAutoTopicCreation));
+    const nowMs = this.#cluster.ports.clock.now();
+    const placed = messages.map((message) => {
+      const record = toRecord(message, nowMs);
+      const partition =
+        message.partition ??
+        (record.key === null
+          ? this.#sticky.next(topic, length, recordSizeBound(record))
+          : partitionForKey(record.key, length));
+      if (partition >= 0 && partition < length) return { partition, record };
+      const why = `${topic} has no partition ${partition}; its partition count is ${length}`;
+      return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
+    });
+    return new Delivery(topic, placed, { failsAlone });
+  }
+
+  #knownCount(topic: string, messages: readonly Message[]): number | undefined {
+    const known = this.#partitionCounts.get(topic);
+    if (known === undefined || this.#cluster.ports.clock.monotonic() >= known.expiresMs) return undefined;
+    return messages.every(({ partition = 0 }) => partition < known.count) ? known.count : undefined;
+  }
+
+  async #countPartitions(topic: string, allowAutoTopicCreation: boolean): Promise<number> {
+    const count = (await this.#cluster.topic(topic, allowAutoTopicCreation)).partitions.length;
+    const { metadataMaxAgeMs } = this.#options;
+    if (metadataMaxAgeMs !== undefined)
+      this.#partitionCounts.set(topic, { count, expiresMs: this.#cluster.ports.clock.monotonic() + metadataMaxAgeMs });
+    return count;
+  }
+
+  /**
+   * Makes one attempt to send the records that have no final result. Without an `identity`, retrying may write
+   * duplicates.
+   */
+  deliver(delivery: Delivery, options: ProduceOptions, identity?: IdempotentProducer): Promise<ProduceOutcome[]> {
+    const { topic } = delivery;
+    const { clock } = this.#cluster.ports;
+    const endMs = clock.monotonic() + (this.#options.newPartitionTimeoutMs ?? 0);
+    const send: SendBatches = async (batches) => {
+      const results = await this.#append(topic, batches, options, identity);
+      const early = batches.filter((batch) => foundNoLog(topic, batch, results));
+      if (early.length === 0 || clock.monotonic() >= endMs) return results;
+      await sleep(clock, NEW_PARTITION_BACKOFF_MS);
+      // If the next attempt fails as a whole, the results of this one still apply.
+      return new Map([...results, ...(await send(early).catch(() => []))]);
+    };
+    return delivery.send(send);
+  }
+
+  async #append(
+    topic: string,
+    batches: readonly PartitionBatch[],
+    { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none' }: ProduceOptions,
+    identity: IdempotentProducer | undefined,
+  ): Promise<BatchResponses> {
+    const results = new Map<number, BatchResponse | KafkaError>();
+    const placed = batches.map((batch) => ({ topic, ...batch }));
+    const { byLeader, leaderless } = await groupByLeader(this.#cluster, placed);
+    for (const [{ partition }, error] of leaderless) results.set(partition, error);
+    const appendTo = async (
+      leader: number,
+      led: readonly (PartitionBatch & { readonly topic: string })[],
+    ): Promise<void> => {
+      const partitionData = led.map(({ partition, records, isForScheduler }) => ({
+        index: partition,
+        records: buildBatch(records, {
+          ...(isForScheduler ? { baseOffset: SCHEDULER_REQUEST_OFFSET } : { compression }),
+          ...identity?.stamp(topic, partition, isForScheduler),
+        }),
+      }));
+      const transactionalId = identity?.transactionalId ?? null;
+      const options = { maxVersion: PRODUCE_BY_NAME_VERSION, timeoutMs };
+      try {
+        const responses = await produce(
+          (api, body) => this.#cluster.toLeader(leader, led, api, body, options),
+          { name: topic, partitionData },
+          { transactionalId, acks, timeoutMs },
+        );
+        for (const each of responses) {
+          const isForScheduler = led.some((batch) => batch.isForScheduler && batch.partition === each.index);
+          results.set(each.index, isForScheduler ? schedulerResponse(each, leader) : each);
+          if (isRetriable(errorName(each.errorCode))) this.#cluster.forgetLeader(topic, each.index);
+        }
+      } catch (failure) {
+        const error = requestError(failure);
+        for (const { partition } of led) results.set(partition, error);
+      }
+    };
+    await Promise.all([...byLeader].map(([leader, led]) => appendTo(leader, led)));
+    identity?.responded(topic, batches, results);
+    return results;
+  }
+}
+
+/** Whether the broker had no log for the partition, so that resending the batch cannot duplicate it. */
+function foundNoLog(topic: string, { partition, isForScheduler }: PartitionBatch, results: BatchResponses): boolean {
+  const response = results.get(partition);
+  if (response === undefined || response instanceof KafkaError) return false;
+  if (response.errorMessage === noReplicaMessage({ topic, partition })) return true;
+  // For delayed messages, the error may concern the scheduler's topic, which may have stored some of them.
+  return response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !isForScheduler;
+}
+
+/**
+ * Adds an explanation to the error from a broker that does not support delayed messages. Such a broker rejects the
+ * special base offset that marks a scheduler request, usually without an error message.
+ */
+function schedulerResponse(response: BatchResponse, leader: number): BatchResponse {
+  const { errorCode, errorMessage } = response;
+  if (errorCode !== ErrorCode.INVALID_RECORD || (errorMessage && !/base ?offset/i.test(errorMessage))) return response;
+  const why = `delayed messages (delayMs, at and cancel) are a Samsa feature that broker ${leader} does not support`;
+  return { ...response, errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: why };
+}

@@ -1,0 +1,82 @@
+/** Reads what the brokers know about applications (ADR 0135). Apache Kafka's brokers report nothing. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  type ApplicationFinding,
+  type ConnectedClient,
+  type DiagnosticsQuery,
+  decodeDiagnostics,
+  diagnosticsKey,
+  mergeClients,
+  mergeFindings,
+  type TracedRequest,
+  type TraceFilter,
+  type TracePage,
+} from '../../../protocol/samsa/diagnostics.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeBroker, fromBrokers } from './reports.ts';
+
+/** Longer than a broker waits for other brokers. */
+const TIMEOUT_MS = 4000;
+
+/**
+ * The findings that the user may see, from every broker that responds.
+ * @param brokers the IDs of the brokers to ask; by default, all live brokers
+ */
+export async function applicationFindings(cluster: Cluster, brokers?: Iterable<number>): Promise<ApplicationFinding[]> {
+  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, (id) =>
+    ask<ApplicationFinding[]>(cluster, id, { report: 'findings' }),
+  );
+  return mergeFindings(responses.flatMap(({ report }) => report ?? []));
+}
+
+/** Rejects unless the user may describe the cluster. */
+export async function connectedClients(cluster: Cluster): Promise<ConnectedClient[]> {
+  const responses = await askAll<ConnectedClient[]>(cluster, () => ({ report: 'clients' }));
+  return mergeClients(responses.flatMap(({ report }) => report));
+}
+
+export interface ClusterTracePage {
+  /** In order of completion. */
+  readonly requests: readonly TracedRequest[];
+  /** Pass this to the next call: `NODE:SEQUENCE` for each broker, separated by commas. */
+  readonly cursor: string;
+  readonly hasGaps: boolean;
+}
+
+/**
+ * Returns the requests since the call that returned `cursor`, or none without it. Brokers record for ten seconds after
+ * each call. Rejects unless the user may alter the cluster.
+ */
+export async function readTrace(cluster: Cluster, filter: TraceFilter, cursor = ''): Promise<ClusterTracePage> {
+  const positions = new Map<number, number>();
+  for (const [, id, sequence] of cursor.matchAll(/\b(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
+  const pages = await askAll<TracePage>(cluster, (id) => ({ ...filter, report: 'trace', after: positions.get(id) }));
+  for (const { id, report } of pages) positions.set(id, report.next);
+  return {
+    requests: pages.flatMap(({ report }) => report.requests).sort((a, b) => a.timestampMs - b.timestampMs),
+    cursor: Array.from(positions, (position) => position.join(':')).join(),
+    hasGaps: pages.some(({ report }) => report.hasGaps),
+  };
+}
+
+async function ask<Result>(cluster: Cluster, id: number, query: DiagnosticsQuery): Promise<Result | null> {
+  return decodeDiagnostics<Result>(await describeBroker(cluster, id, [diagnosticsKey(query)]));
+}
+
+/** Skips brokers that do not respond. Rejects if none does. */
+async function askAll<Result>(cluster: Cluster, queryFor: (id: number) => DiagnosticsQuery) {
+  let failure: unknown = new KafkaError(
+    'UNSUPPORTED_VERSION',
+    'no broker reports its clients: that needs Samsa, with samsa.diagnostics set to basic or full',
+  );
+  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS }, (id) =>
+    ask<Result>(cluster, id, queryFor(id)).catch((thrown) => {
+      failure = thrown;
+      return null;
+    }),
+  );
+  const reports = responses.flatMap(({ id, report }) => (report === null ? [] : [{ id, report }]));
+  if (reports.length === 0) throw failure;
+  return reports;
+}

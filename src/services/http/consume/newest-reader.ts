@@ -1,0 +1,264 @@
+/** Reads a topic backwards, for `/consume` with `order=newest`. */
+import { EARLIEST_TIMESTAMP } from '../../../../protocol/constants.ts';
+import type { KafkaError } from '../../../../protocol/errors.ts';
+import type { FetchedPartition } from '../../../client/consume/fetch.ts';
+import type { Isolation } from '../../../client/consume/offsets.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { ConsumedMessage } from '../../../client/messages.ts';
+import type { Slices } from '../../../common/async/time-budget.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import { messageBytes } from '../messages/messages.ts';
+import type { Admitted } from '../server/admission.ts';
+import type { MessageReader, ReadLimits } from './topic-reader.ts';
+
+export interface NewestReaderOptions {
+  readonly client: Pick<LocalClient, 'fetch' | 'listOffset'>;
+  readonly clock: Clock;
+  readonly slices: Slices;
+  readonly topic: string;
+  /** The offset range to read in each partition; `end` is exclusive. */
+  readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
+  readonly isolation: Isolation;
+  /** Tracks the memory used by messages that stay buffered while newer messages from other partitions are returned. */
+  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+}
+
+/** The unread part of a partition. */
+interface Tail {
+  readonly partition: number;
+  start: number;
+  /** Offsets at or above this one have been read. */
+  end: number;
+  /** The window size: how many offsets the next fetch covers. 0 before the first fetch. */
+  span: number;
+  /** The messages that have been fetched but not yet returned, in offset order. */
+  messages: ConsumedMessage[];
+}
+
+/**
+ * The time limit for a read. After this long, a read that has advanced in any partition stops fetching, even if it has
+ * no messages to return. That can happen because aborted transactions may span gigabytes.
+ */
+const MAX_READ_MS = 5000;
+/** The minimum fetch size per partition. Most batches are smaller; larger batches are fetched one at a time. */
+const MIN_PARTITION_BYTES = 65_536;
+/**
+ * If a fetch result has more headers than this, the fetch may have been truncated. The value is half the limit on the
+ * number of records and headers in an in-process fetch (ADR 0064).
+ */
+const MANY_HEADERS = 10_000;
+
+/**
+ * Reads a topic from the newest message to the oldest. Fetches can only read forward, so this reader fetches a window
+ * of offsets at the end of each partition and then moves the window backwards. The window grows to cross the large gaps
+ * in a compacted topic, and shrinks when it covers too many bytes.
+ */
+export class NewestReader implements MessageReader {
+  readonly #options: NewestReaderOptions;
+  readonly #tails: ReadonlyMap<number, Tail>;
+  leftOut = 0;
+  /** Bytes currently reserved in `memory`. */
+  #heldBytes = 0;
+
+  constructor(options: NewestReaderOptions) {
+    this.#options = options;
+    const ranges = [...options.ranges].sort(([a], [b]) => a - b);
+    this.#tails = new Map(
+      ranges.map(([partition, { start, end }]) => [partition, { partition, start, end, span: 0, messages: [] }]),
+    );
+  }
+
+  /** The exclusive end offsets for the next read. */
+  get offsets(): ReadonlyMap<number, number> {
+    return new Map(
+      [...this.#tails].map(([partition, { end, messages }]) => [partition, (messages.at(-1)?.offset ?? end - 1) + 1]),
+    );
+  }
+
+  async hasMore(): Promise<boolean> {
+    return [...this.#tails.values()].some(({ start, end, messages }) => messages.length > 0 || end > start);
+  }
+
+  unread(messages: readonly ConsumedMessage[]): void {
+    for (const { partition, offset } of messages.toReversed()) {
+      Object.assign(this.#tails.get(partition)!, { end: offset + 1, messages: [] });
+    }
+  }
+
+  /**
+   * Returns the newest messages, merged by timestamp but preserving the order within each partition. Returns early if
+   * there is not enough memory or time to fetch the next message from every partition.
+   */
+  async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
+    try {
+      return await this.#read(limits);
+    } finally {
+      this.#hold(0);
+    }
+  }
+
+  async #read(limits: ReadLimits): Promise<ConsumedMessage[]> {
+    const { clock, slices } = this.#options;
+    const endMs = clock.monotonic() + MAX_READ_MS;
+    const startOffsets = this.offsets;
+    // Ignore the deadline until the read has advanced in at least one partition. Otherwise the client's next request
+    // would repeat the same fetches.
+    const hasTime = (): boolean =>
+      clock.monotonic() < endMs ||
+      [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
+    const taken: ConsumedMessage[] = [];
+    let bytes = 0;
+    /** Whether the next message of each partition is known. */
+    let isComplete = false;
+    let hasMemory = true;
+    while (bytes < limits.maxBytes) {
+      if (slices.isOver) await slices.pause();
+      if (!isComplete) {
+        const unknown = [...this.#tails.values()].filter(isUnknown);
+        isComplete = unknown.length === 0;
+        if (!isComplete && hasMemory && hasTime()) {
+          await this.#fetch(unknown, limits);
+          hasMemory = this.#hold(this.#waitingBytes());
+          continue;
+        }
+        if (!isComplete && taken.length > 0) break;
+      }
+      const newest = this.#newest();
+      if (newest === undefined || taken.length === limits.maxMessages) break;
+      const message = newest.messages.pop()!;
+      taken.push(message);
+      bytes += messageBytes(message);
+      isComplete &&= newest.messages.length > 0;
+    }
+    return taken;
+  }
+
+  /** Returns the partition whose next buffered message has the latest timestamp. */
+  #newest(): Tail | undefined {
+    let newest: Tail | undefined;
+    let newestMs = Number.NEGATIVE_INFINITY;
+    for (const tail of this.#tails.values()) {
+      const timestamp = tail.messages.at(-1)?.timestamp ?? Number.NEGATIVE_INFINITY;
+      if (timestamp > newestMs) [newest, newestMs] = [tail, timestamp];
+    }
+    return newest;
+  }
+
+  async #fetch(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits): Promise<void> {
+    const { client, topic, isolation } = this.#options;
+    const maxPartitionBytes = Math.max(MIN_PARTITION_BYTES, Math.ceil(maxBytes / tails.length));
+    // Fetch one message more than needed, to find out whether any messages remain.
+    const maxMessages = wanted + 1;
+    for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
+    const fetched = await client.fetch({
+      partitions: tails.map(({ partition, start, end, span }) => ({
+        topic,
+        partition,
+        offset: Math.max(start, end - span),
+      })),
+      maxMessages,
+      maxBytes,
+      maxPartitionBytes,
+      isolation,
+      signal,
+      wants,
+    });
+    // A fetch always returns at least one batch if there is one, so if no offset advanced, there is nothing to read.
+    const isNothingThere = fetched.every(
+      ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
+    );
+    const limits = { maxMessages, maxBytes: maxPartitionBytes };
+    for (const each of fetched) {
+      const tail = this.#tails.get(each.partition)!;
+      if (each.error !== null) await this.#findStart(tail, each.fetchOffset, each.error);
+      else if (each.nextOffset >= tail.end || isNothingThere) this.leftOut += takeMessages(tail, each, limits);
+      else narrowSpan(tail, each, limits);
+    }
+  }
+
+  /**
+   * Handles an out-of-range fetch by looking up the partition's start offset again, because retention may have removed
+   * the oldest messages since the read began.
+   */
+  async #findStart(tail: Tail, fetchOffset: number, error: KafkaError): Promise<void> {
+    if (error.error !== 'OFFSET_OUT_OF_RANGE') throw error;
+    const { client, topic } = this.#options;
+    tail.start = await client.listOffset(topic, tail.partition, EARLIEST_TIMESTAMP);
+    if (tail.start <= fetchOffset) throw error;
+  }
+
+  /** The size of the messages that were fetched but not yet returned. */
+  #waitingBytes(): number {
+    let bytes = 0;
+    for (const { messages } of this.#tails.values()) for (const message of messages) bytes += messageBytes(message);
+    return bytes;
+  }
+
+  /** Resizes the memory reservation to `bytes`. Returns false if that much is not available. */
+  #hold(bytes: number): boolean {
+    const { memory } = this.#options;
+    const more = bytes - this.#heldBytes;
+    if (more > 0 && !memory.grow(more)) return false;
+    if (more < 0) memory.shrink(-more);
+    this.#heldBytes = bytes;
+    return true;
+  }
+}
+
+/** Whether the partition has unread messages but none of them are buffered, so that its next message is not known. */
+function isUnknown({ start, end, messages }: Tail): boolean {
+  return messages.length === 0 && end > start;
+}
+
+type FetchLimits = Pick<ReadLimits, 'maxMessages' | 'maxBytes'>;
+
+/**
+ * Handles a fetch that reached the end of the unread range. Returns the number of messages filtered out, which may be
+ * an overcount if the fetch read beyond that range.
+ */
+function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): number {
+  const { messages, leftOut, fetchOffset } = fetched;
+  const count = Math.min(leftOut, tail.end - fetchOffset);
+  tail.messages = messages.filter(({ offset }) => offset < tail.end);
+  tail.end = fetchOffset;
+  const isGap = tail.messages.length + count < tail.span / 2;
+  tail.span = isGap ? tail.span * 2 : fittingMessages(fetched, limits);
+  return count;
+}
+
+/**
+ * Handles a fetch that stopped before the end of the unread range. If the fetch hit a size or count limit, the window
+ * is shrunk to stay within that limit. Otherwise the fetch stopped at an offset gap or a large batch, and the next
+ * fetch starts there.
+ */
+function narrowSpan(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
+  const { messages, leftOut, bytes, fetchOffset, nextOffset } = fetched;
+  // Nothing was fetched from this partition, because other partitions used up the fetch's size limit.
+  if (nextOffset === fetchOffset) return;
+  const rest = tail.end - nextOffset;
+  const isFull = bytes > limits.maxBytes / 2 || messages.length + leftOut >= limits.maxMessages;
+  if (isFull) tail.span = Math.min(rest, fittingMessages(fetched, limits));
+  else tail.span = hasManyHeaders(messages) ? Math.min(rest, messages.length) : rest;
+}
+
+/**
+ * Whether the messages have so many headers that the fetch may have been truncated before reaching its byte or message
+ * limit.
+ */
+function hasManyHeaders(messages: readonly ConsumedMessage[]): boolean {
+  return messages.reduce((sum, { headers }) => sum + headers.length, 0) >= MANY_HEADERS;
+}
+
+/**
+ * Estimates how many messages fit in a fetch, based on their average size. Uses half the byte limit, because a fetch
+ * returns only whole batches.
+ */
+function fittingMessages(
+  { messages, leftOut, bytes, fetchOffset, nextOffset }: FetchedPartition,
+  { maxMessages, maxBytes }: FetchLimits,
+): number {
+  // Aborted messages are not included in the message count, so if that count is zero, use the number of offsets
+  // instead.
+  const averageBytes = bytes / (messages.length + leftOut || nextOffset - fetchOffset);
+  return Math.max(1, Math.min(maxMessages, Math.floor(maxBytes / 2 / averageBytes)));
+}

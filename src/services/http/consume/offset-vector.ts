@@ -1,0 +1,30 @@
+/**
+ * A reader's position in a topic: the next offset of each partition, formatted as `0:42,1:7`. Used as the ID of
+ * server-sent events and as the `offset` parameter of `/consume`.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+
+export type OffsetVector = ReadonlyMap<number, number>;
+
+const ENTRY = /^(\d{1,10}):(\d{1,16})$/;
+
+export function formatOffsets(offsets: OffsetVector): string {
+  return [...offsets].map(([partition, offset]) => `${partition}:${offset}`).join(',');
+}
+
+/** The inverse of `formatOffsets`. Throws INVALID_REQUEST for invalid input. */
+export function parseOffsets(text: string): Map<number, number> {
+  const offsets = new Map<number, number>();
+  for (const entry of text.split(',')) {
+    const match = ENTRY.exec(entry);
+    const [partition, offset] = [Number(match?.[1]), Number(match?.[2])];
+    if (match === null || !Number.isSafeInteger(offset) || offsets.has(partition)) {
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `offset ${text.slice(0, 100)} is invalid; use earliest, latest, a number, or partition:offset,…`,
+      );
+    }
+    offsets.set(partition, offset);
+  }
+  return offsets;
+}

@@ -1,0 +1,89 @@
+/** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ConsumedMessage, Message } from '../../../client/messages.ts';
+import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
+import type { TimeBudget } from '../../../common/async/time-budget.ts';
+import type { DecodedMessage } from '../../schema-registry/wire.ts';
+import { stringify } from '../json/json-text.ts';
+import { fromBytes, fromHeaders, toBytes, toHeaders, type ValueFormat } from '../json/json-values.ts';
+import { mapInSlices } from '../json/sliced-json.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import type { record } from '../open-api/schemas.ts';
+
+const HEADER_BYTES = 32;
+/**
+ * A request with more than this many records is authorized before its records are converted, and the conversion runs in
+ * time slices.
+ */
+export const MANY_RECORDS = 1000;
+
+export type JsonRecord = FromSchema<typeof record>;
+
+/**
+ * Converts a JSON record to a message. Throws INVALID_REQUEST for invalid text or base64.
+ * @param where the prefix for property names in error messages, such as `records[0].`
+ */
+export function toMessage({ key, value, headers, partition, timestamp, delayMs, at }: JsonRecord, where = '') {
+  if (delayMs !== undefined && at !== undefined) {
+    throw new KafkaError('INVALID_REQUEST', `set either ${where}delayMs or ${where}at, not both`);
+  }
+  return {
+    key: toBytes(key, `${where}key`),
+    value: toBytes(value, `${where}value`),
+    headers: toHeaders(headers, `${where}headers`),
+    partition,
+    timestamp,
+    ...(delayMs !== undefined && { delayMs }),
+    ...(at !== undefined && { at }),
+  } satisfies Message;
+}
+
+/** Converts the `records` array of a request. */
+export async function toMessages(records: readonly JsonRecord[], timeBudget: TimeBudget): Promise<Message[]> {
+  const convert = (record: JsonRecord, at: number) => toMessage(record, `records[${at}].`);
+  return records.length > MANY_RECORDS ? mapInSlices(records, convert, timeBudget) : records.map(convert);
+}
+
+/**
+ * Serializes a message to JSON.
+ * @param format how keys, values and headers are rendered
+ * @param before additional properties to put at the start of the JSON object
+ */
+export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
+  return stringifyAs(format, shownMessage(message, format, before));
+}
+
+/** Only the JSON format can contain `JsonText`; the others use the faster `JSON.stringify`. */
+export function stringifyAs(format: string, json: object): string {
+  return format === 'json' ? stringify(json) : JSON.stringify(json);
+}
+
+/** The value that `toJsonMessage` serializes. */
+export function shownMessage(message: DecodedMessage, format: ValueFormat, before?: object): object {
+  const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
+  return {
+    ...before,
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: fromBytes(key, format),
+    value: fromBytes(value, format),
+    headers: fromHeaders(headers, format),
+    keySchema,
+    valueSchema,
+  };
+}
+
+/** The size of a message's key, value and headers, including the object overhead of each header. */
+export function messageBytes({ key, value, headers }: ConsumedMessage): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
+export function toJsonOutcome({ partition, offset, timestamp, id, error }: ProduceOutcome) {
+  if (id !== undefined) return { partition, scheduleId: id };
+  if (error === null) return { partition, offset, timestamp };
+  return { partition, error: error.error, errorCode: error.errorCode, detail: error.message };
+}

@@ -1,0 +1,100 @@
+/** Encodes and decodes messages with schemas. The registry is loaded lazily by the first message that needs it. */
+
+import type { FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { batches } from '../../../../protocol/records/batch.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
+import { inlineRecords } from '../../../common/records/inline.ts';
+import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../../schema-registry/wire.ts';
+import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
+import type { HttpContext } from '../context.ts';
+import { NoMemory } from './message-memory.ts';
+
+/**
+ * Keeps counting the request towards the in-flight limits until `work` settles. Otherwise a client could queue an
+ * unlimited number of tasks by disconnecting after each request.
+ */
+export function holdingShare<T>(request: FastifyRequest, context: HttpContext, work: () => Promise<T>): Promise<T> {
+  const result = work();
+  context.admitted(request).keepFor(Promise.allSettled([result]).then(() => {}));
+  return result;
+}
+
+/** Wraps a reader so that schema-encoded keys and values are decoded to JSON text. */
+export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
+  if (context.config.schemaRegistry === 'off') return reader;
+  const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
+  return {
+    get offsets() {
+      return reader.offsets;
+    },
+    get leftOut() {
+      return reader.leftOut;
+    },
+    unread: (messages) => reader.unread(messages),
+    hasMore: () => reader.hasMore(),
+    async read(limits: ReadLimits): Promise<DecodedMessage[]> {
+      const { wants } = limits;
+      const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
+      const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
+      if (!messages.some(mayHaveSchema)) return messages;
+      const [memory, bytes] = [context.admitted(request), messages.reduce((sum, each) => sum + keptBytes(each), 0)];
+      if (!memory.grow(bytes)) {
+        reader.unread(messages);
+        throw new NoMemory();
+      }
+      const decoded = await holdingShare(request, context, async () => {
+        const { decodeMessages } = await import('../../schema-registry/load.ts');
+        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
+      }).finally(() => memory.shrink(bytes));
+      reader.unread(messages.slice(decoded.length));
+      return decoded;
+    },
+  };
+}
+
+/**
+ * Whether the batches contain schema-encoded records, in which case a search cannot filter them by their raw bytes. All
+ * records in a batch come from one producer, so only the first value of each batch is checked.
+ */
+function hasSchemas(bytes: Buffer): boolean {
+  for (const batch of batches(bytes)) {
+    for (const record of batch.isControl ? [] : inlineRecords(batch)) {
+      if (mayHaveSchema(record)) return true;
+      if (record.value !== null) break;
+    }
+  }
+  return false;
+}
+
+/**
+ * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED if the user may not
+ * write to the topic, which is checked first. Rejects with INVALID_REQUEST for an invalid schema or message, and with
+ * MESSAGE_TOO_LARGE if the result would exceed the request size limit.
+ */
+export async function encoded(
+  messages: readonly Message[],
+  choices: SchemaChoices & { readonly topic: string },
+  client: LocalClient,
+  request: FastifyRequest,
+  context: HttpContext,
+): Promise<readonly Message[]> {
+  if (choices.keySchema === undefined && choices.valueSchema === undefined) return messages;
+  if (context.config.schemaRegistry === 'off') {
+    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
+  }
+  context.checkMayWrite(request, choices.topic);
+  const owner = context.poolClientOf(request);
+  return holdingShare(request, context, async () => {
+    const { SchemaValues } = await import('../../schema-registry/load.ts');
+    const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster, { owner });
+    return values.encodeAll(messages, choices, {
+      maxBytes: context.config.httpRequestMaxBytes,
+      where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
+      reserve(bytes) {
+        if (!context.admitted(request).grow(bytes)) throw new NoMemory();
+      },
+    });
+  });
+}
