@@ -11,7 +11,7 @@ import { throwIfFailed } from '../client/errors.ts';
 type Filter = Decoded<typeof describeAclsRequest>;
 type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 
-const ALL_ACLS: Filter = {
+export const ALL_ACLS: Filter = {
   resourceTypeFilter: ResourceType.ANY,
   resourceNameFilter: null,
   patternTypeFilter: PatternType.ANY,

@@ -9,7 +9,10 @@ async function run(line: string, input = '') {
   const [tool, ...args] = line.split(' ');
   const printed = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof printed) => ({
-    write: (text: string | Uint8Array) => (printed[name] += text),
+    write(text: string | Uint8Array, done?: () => void) {
+      printed[name] += text;
+      done?.();
+    },
   });
   const { signal } = new AbortController();
   const streams = { stdin: Readable.from([input]), stdout: stream('stdout'), stderr: stream('stderr') };
@@ -45,6 +48,27 @@ test('an init job waits for the broker, then creates, changes, describes and del
   expect(await on('kafka-topics --list --exclude-internal')).toMatchObject({ code: 0, stdout: '\n' });
 });
 
+test('a group continues after the last printed message of each partition, until it is reset', async () => {
+  const port = await freePort();
+  await startTestBroker({ listeners: `PLAINTEXT://localhost:${port}`, 'num.partitions': '3' });
+  const on = (line: string, input?: string) => run(`${line} --bootstrap-server :${port}`, input);
+  const consume = async (count: number) => {
+    const { stdout } = await on(`kafka-console-consumer --topic t --group g --from-beginning --max-messages ${count}`);
+    return stdout.trim().split('\n');
+  };
+  const values = [...'abcdefgh'];
+  await on(
+    'kafka-console-producer --topic t --property parse.key=true',
+    values.map((each) => `${each}\t${each}\n`).join(''),
+  );
+  const first = await consume(1);
+  const reset = 'kafka-consumer-groups --group g --reset-offsets --all-topics --to-earliest';
+  expect((await on(reset)).stderr).toContain('No action will be performed');
+  expect([...first, ...(await consume(7))].sort()).toEqual(values);
+  await on(`${reset} --execute`);
+  expect((await consume(8)).sort()).toEqual(values);
+});
+
 test.each([
   ['kafka-topics --list --zookeeper zookeeper:2181', '--bootstrap-server'],
   ['kafka-topics --list --partitions 3', '--partitions is not supported'],
@@ -56,7 +80,11 @@ test.each([
   ['kafka-console-producer --topic a --property parse.headers=true', 'parse.headers is not supported'],
   ['kafka-broker-api-versions --topic a', '--topic is not supported'],
   ['cub zk-ready zookeeper:2181 30', 'only kafka-ready'],
-  ['kafka-console-consumer --topic a', 'use samsa consume'],
+  ['kafka-console-consumer --topic a --formatter io.confluent.AvroMessageFormatter', 'is not supported'],
+  ['kafka-console-consumer --topic a --property print.epoch=true', 'print.epoch is not supported'],
+  ['kafka-console-consumer --topic a --offset 3', '--partition is required'],
+  ['kafka-consumer-groups --delete --group a --topic b', '--topic is not supported'],
+  ['kafka-acls --remove --force', 'a resource such as --topic is required'],
 ])('%s is refused, rather than run in part', async (line, advice) => {
   expect(await run(line)).toEqual({ code: 2, stdout: '', stderr: expect.stringContaining(advice) });
 });

@@ -12,9 +12,7 @@ const OLD_NAMES = ['broker-list=', 'producer.config=', 'property='];
 export const consoleProducer: Tool = (args, environment) => {
   const options = new Options(args, [...CONNECTION, 'topic=', 'reader-property=', ...OLD_NAMES]);
   const topic = options.required('topic');
-  const properties = Object.fromEntries(
-    [...options.all('property'), ...options.all('reader-property')].map(parseAssignment),
-  );
+  const properties = Object.fromEntries(options.all('property', 'reader-property').map(parseAssignment));
   const { 'parse.key': parsesKey, 'key.separator': separator = '\t', ...others } = properties;
   const [other] = Object.keys(others);
   if (other !== undefined) throw new UsageError(`the property ${other} is not supported; see samsa produce --help`);

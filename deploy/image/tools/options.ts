@@ -43,13 +43,13 @@ export class Options {
     return this.#values.has(name);
   }
 
-  all(name: string): string[] {
-    return this.#values.get(name) ?? [];
+  all(...names: string[]): string[] {
+    return names.flatMap((name) => this.#values.get(name) ?? []);
   }
 
   /** The value of an option that may be given once, under any of these names. */
   optional(...names: string[]): string | undefined {
-    const [value, other] = names.flatMap((name) => this.all(name));
+    const [value, other] = this.all(...names);
     if (other !== undefined) throw new UsageError(`--${names[0]} may be given only once`);
     return value;
   }
@@ -60,6 +60,12 @@ export class Options {
     return value;
   }
 
+  integer(name: string): number | undefined {
+    const text = this.optional(name);
+    if (text !== undefined && !/^[+-]?\d+$/.test(text)) throw new UsageError(`--${name} must be an integer`);
+    return text === undefined ? undefined : Number(text);
+  }
+
   /** Returns the one option among `names` that was given. */
   oneOf<Name extends string>(names: readonly Name[]): Name {
     const [name, other] = names.filter((each) => this.has(each));
@@ -68,7 +74,34 @@ export class Options {
   }
 }
 
-function nameOf(option: string): string {
+/** Finds the one action, such as `--list`, and refuses the options of the other actions. */
+export function parseAction<Actions extends Record<string, { readonly options: readonly string[] }>>(
+  args: readonly string[],
+  common: readonly string[],
+  actions: Actions,
+) {
+  const names: (keyof Actions & string)[] = Object.keys(actions);
+  const all = new Set([...common, ...names, ...Object.values(actions).flatMap(({ options }) => options)]);
+  const action = actions[new Options(args, [...all]).oneOf(names)]!;
+  return { action, options: new Options(args, [...common, ...names, ...action.options]) };
+}
+
+export function choice<const Value extends string>(text: string, values: readonly Value[]): Value {
+  const value = values.find((each) => each === text);
+  if (value === undefined) throw new UsageError(`${text} is not supported here; use ${values.join(', ')}`);
+  return value;
+}
+
+/** Compiles a regular expression that must match a whole topic name. */
+export function topicPattern(source: string): RegExp {
+  try {
+    return new RegExp(`^(?:${source})$`);
+  } catch (cause) {
+    throw new UsageError(`${source} is an invalid regex`, { cause });
+  }
+}
+
+export function nameOf(option: string): string {
   return option.replace(/=$/, '');
 }
 
@@ -84,6 +117,7 @@ export function positiveInteger(text: string, what: string): number {
 interface Connection {
   readonly servers: string;
   readonly file: string | undefined;
+  readonly properties?: ReadonlyMap<string, string>;
   readonly brokers?: number;
   readonly timeoutMs?: number;
 }
@@ -94,14 +128,15 @@ export function connectionOf(options: Options): Connection {
 
 /** Waits for the cluster before it runs `work`. Init jobs rely on Kafka's tools to wait while the broker starts. */
 export function whenConnected(
-  { servers, file, brokers = 1, timeoutMs }: Connection,
+  { servers, file, properties, brokers = 1, timeoutMs }: Connection,
   environment: ClientEnvironment,
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   // Java resolves an empty host name to the loopback address.
   const bootstrapServer = servers.replace(/(^|,|\/\/):(?=\d)/g, '$1localhost:');
+  const set = [...(properties ?? [])].map((entry) => entry.join('='));
   return withCluster(
-    { bootstrapServer, ...(file !== undefined && { commandConfig: file }) },
+    { bootstrapServer, set, ...(file !== undefined && { commandConfig: file }) },
     environment,
     async (session) => {
       const { cluster } = session;

@@ -1,26 +1,29 @@
 /**
- * The parts of Kafka's command line tools that health checks and init jobs use (ADR 0111). They print what Kafka's tools
- * print, and refuse every option that they do not implement. `compat-tests/tools/image-tools.mjs` compares the two.
+ * The parts of Kafka's command line tools that health checks, init jobs and tutorials use (ADR 0111). They print what
+ * Kafka's tools print, and refuse every option that they do not implement. The suite `image-tools` compares the two.
  */
 import { type ClientEnvironment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
+import { acls } from './acls.ts';
 import { brokerApiVersions, clusterTool, cub, metadataQuorum } from './cluster.ts';
 import { configs } from './configs.ts';
+import { consoleConsumer } from './console-consumer.ts';
 import { consoleProducer } from './console-producer.ts';
+import { consumerGroups } from './consumer-groups.ts';
 import type { Tool } from './options.ts';
 import { topics } from './topics.ts';
 
 const TOOLS: Readonly<Record<string, Tool>> = {
   cub,
+  'kafka-acls': acls,
   'kafka-broker-api-versions': brokerApiVersions,
   'kafka-cluster': clusterTool,
   'kafka-configs': configs,
+  'kafka-console-consumer': consoleConsumer,
   'kafka-console-producer': consoleProducer,
+  'kafka-consumer-groups': consumerGroups,
   'kafka-metadata-quorum': metadataQuorum,
   'kafka-topics': topics,
-  'kafka-acls': replacedBy('samsa acl'),
-  'kafka-console-consumer': replacedBy('samsa consume'),
-  'kafka-consumer-groups': replacedBy('samsa group'),
 };
 
 /** Resolves to the exit code. */
@@ -34,8 +37,4 @@ export async function runTool(name: string, args: readonly string[], environment
     );
     return ExitCode.USAGE;
   }
-}
-
-function replacedBy(command: string): Tool {
-  return () => Promise.reject(new UsageError(`use ${command} instead`));
 }

@@ -8,13 +8,23 @@ import {
 } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { addPartitions } from '../../../src/admin/partitions.ts';
-import { parseAssignment, type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import { parseAssignment, type Session } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { describeConfigs } from '../../../src/client/resources/configs.ts';
 import { createTopic } from '../../../src/client/resources/topics.ts';
-import { CONNECTION, connectionOf, Options, positiveInteger, print, type Tool, whenConnected } from './options.ts';
+import {
+  CONNECTION,
+  connectionOf,
+  type Options,
+  parseAction,
+  positiveInteger,
+  print,
+  type Tool,
+  topicPattern,
+  whenConnected,
+} from './options.ts';
 
 type Page = Decoded<typeof describeTopicPartitionsResponse>;
 type Partition = Page['topics'][number]['partitions'][number];
@@ -34,13 +44,9 @@ const ACTIONS = {
   alter: { run: alter, options: ['partitions=', 'if-exists'] },
   delete: { run: remove, options: ['if-exists'] },
 };
-const ACTION_NAMES = ['list', 'describe', 'create', 'alter', 'delete'] as const;
 
 export const topics: Tool = (args, environment) => {
-  const common = [...CONNECTION, ...ACTION_NAMES, 'topic='];
-  const all = new Set([...common, ...Object.values(ACTIONS).flatMap(({ options }) => options)]);
-  const action = ACTIONS[new Options(args, [...all]).oneOf(ACTION_NAMES)];
-  const options = new Options(args, [...common, ...action.options]);
+  const { action, options } = parseAction(args, [...CONNECTION, 'topic='], ACTIONS);
   return whenConnected(connectionOf(options), environment, (session) =>
     action.run(session, options).catch((failure: unknown) => {
       if (!(failure instanceof KafkaError)) throw failure;
@@ -123,12 +129,7 @@ async function partitionsOf(cluster: Cluster, name: string) {
 /** The sorted names that match `--topic`, which is a regular expression in which a comma means "or". */
 async function matching(cluster: Cluster, options: Options): Promise<string[]> {
   const source = (options.optional('topic') ?? '.*').replaceAll(',', '|').replace(/ |^["']+|["']+$/g, '');
-  let pattern: RegExp;
-  try {
-    pattern = new RegExp(`^(?:${source})$`);
-  } catch (cause) {
-    throw new UsageError(`${source} is an invalid regex`, { cause });
-  }
+  const pattern = topicPattern(source);
   const { topics: all } = await cluster.metadata(null);
   const shown = all.filter(({ isInternal }) => !(isInternal && options.has('exclude-internal')));
   return shown.flatMap(({ name }) => (pattern.test(name!) ? name! : [])).sort();

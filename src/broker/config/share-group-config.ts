@@ -77,10 +77,10 @@ export function redeliveryDelayMs({ backoff }: ShareGroupSettings, deliveryCount
   return Math.min(delayMs * (1 - JITTER + 2 * JITTER * chance), maxMs);
 }
 
-/** Converts a valid `by_duration:PnDTnHnMn.nS` to milliseconds. The format has no months, so `M` means minutes. */
-function durationMs(reset: string): number {
+/** Converts the valid `PnDTnHnMn.nS` in `text` to milliseconds. The format has no months, so `M` means minutes. */
+export function durationMs(text: string): number {
   let ms = 0;
-  for (const [, amount, unit] of reset.toUpperCase().matchAll(/(?<!\d)([\d.]+)([DHMS])/g)) {
+  for (const [, amount, unit] of text.toUpperCase().matchAll(/(?<!\d)([\d.]+)([DHMS])/g)) {
     ms += Number(amount) * UNIT_MS[unit!]!;
   }
   return Math.round(ms);

@@ -128,7 +128,8 @@ function principalOf(text: string): string {
   return text.includes(':') ? text : `User:${text}`;
 }
 
-function codeOf(codes: Readonly<Record<string, number>>, text: string, what: string): number {
+/** Parses a name such as `describe-configs` or `DescribeConfigs`. */
+export function codeOf(codes: Readonly<Record<string, number>>, text: string, what: string): number {
   const name = text
     .replaceAll('-', '_')
     .replaceAll(/([a-z])([A-Z])/g, '$1_$2')

@@ -8,8 +8,9 @@ import { type Session, UsageError } from './session.ts';
 export async function isConfirmed(
   { stdin, stderr }: Pick<Session, 'stdin' | 'stderr'>,
   action: string,
+  flag = '--yes',
 ): Promise<boolean> {
-  if (stdin.isTTY !== true) throw new UsageError(`add --yes to confirm ${action}`);
+  if (stdin.isTTY !== true) throw new UsageError(`add ${flag} to confirm ${action}`);
   stderr.write(`Type yes to confirm ${action}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
     // Pause stdin, which would otherwise keep the process alive.

@@ -139,13 +139,17 @@ export interface ResetFlags {
   readonly dryRun?: boolean;
 }
 
-export async function resetGroup({ cluster, output }: Session, groupId: string, flags: ResetFlags): Promise<void> {
-  const selections = flags.topic?.map((text) => {
+/** Parses the values of `--topic`. */
+export function parseTopics(texts: readonly string[] = []) {
+  return texts.map((text) => {
     const selection = parseTopicSelection(text);
     if (selection === undefined) throw new UsageError(`--topic ${text} is not of the form orders or orders:0,2`);
     return selection;
   });
-  const moves = await planReset(cluster, groupId, parseOffset(flags.to), selections);
+}
+
+export async function resetGroup({ cluster, output }: Session, groupId: string, flags: ResetFlags): Promise<void> {
+  const moves = await planReset(cluster, groupId, parseOffset(flags.to), parseTopics(flags.topic));
   if (flags.dryRun !== true) await moveOffsets(cluster, groupId, moves);
   output.table(
     moves.map((move) => ({ ...move })),

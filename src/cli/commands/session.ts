@@ -121,7 +121,7 @@ export async function portableProperties(file: string | undefined): Promise<Map<
 }
 
 /** Merges the client properties. Flags override the environment, which overrides the properties file. */
-function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
+export function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig ?? (env.SAMSA_COMMAND_CONFIG || undefined);
   const properties = new Map(file === undefined ? [] : parsePropertiesFile(readBytes(file), file).entries);
   if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);

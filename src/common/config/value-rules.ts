@@ -20,7 +20,7 @@ const RANGE = /^\[(-?[\d.]+),\.\.\.,(-?[\d.]+)\](?: or (-?\d+))?$/;
 const NAMES = /^(\(case insensitive\) )?\[(.+)\]$/;
 const REPLICAS = '[partitionId]:[brokerId],[partitionId]:[brokerId],...';
 const OFFSET_RESET = '[latest, earliest, by_duration:PnDTnHnMn.nS]';
-const DURATION = /^[+]?P(?=.)([+]?\d+D)?(T(?=.)([+]?\d+H)?([+]?\d+M)?([+]?\d+(?:\.\d{0,9})?S)?)?$/i;
+export const DURATION = /^[+]?P(?=.)([+]?\d+D)?(T(?=.)([+]?\d+H)?([+]?\d+M)?([+]?\d+(?:\.\d{0,9})?S)?)?$/i;
 const VOTER = /^\d+@\[?[0-9a-zA-Z\-%._:]*\]?:\d+$/;
 const HOST_AND_PORT = /^(?:.*:\/\/)?\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]+)$/;
 
