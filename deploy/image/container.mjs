@@ -5,21 +5,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { dataVolume } from './volumes.mjs';
 
 /** The entrypoint listens here while the node is ready. /dev/shm is writable also if the root file system is not. */
 export const READY_SOCKET = `/dev/shm/samsa-ready-${hostname()}`;
 
-/** Where users mount volumes, and the directory of the data in each. */
-const VOLUMES = [
-  ['/var/lib/kafka/data', ''],
-  ['/var/lib/kafka', '/data'],
-  ['/bitnami/kafka/data', ''],
-  ['/bitnami/kafka', '/data'],
-  ['/bitnami', '/kafka/data'],
-  ['/tmp/kraft-combined-logs', ''],
-  ['/tmp/kafka-logs', ''],
-  ['/kafka', '/data'],
-];
 const PROPERTIES = [
   '/mnt/shared/config/server.properties',
   '/bitnami/kafka/config/server.properties',
@@ -35,6 +25,14 @@ export function isStart([first]) {
   return first === undefined || first === 'start' || /^-(?!h$|-help$|V$|-version$)/.test(first);
 }
 
+/** Throws `ContainerError` for the commands of Redpanda's image, whose options Samsa does not emulate. */
+export function refuseRedpanda(args) {
+  if (!/^(redpanda|rpk)\b|--(smp|overprovisioned|(advertise-)?kafka-addr)\b/.test(args.join(' '))) return;
+  throw new ContainerError(
+    'this is a command for Redpanda. Replace it as shown under "Coming from Redpanda" in docs/docker.md',
+  );
+}
+
 /** The arguments of `samsa` for a start. */
 export function startArguments(given, env, root = '') {
   const args = given[0] === 'start' ? given.slice(1) : given;
@@ -48,9 +46,10 @@ export function startArguments(given, env, root = '') {
     Object.keys(env).some((name) => keys.test(keyOf(name)));
   // A user who has chosen the listeners does not get one more.
   if (!isSet(/^listeners$/)) defaults.push('http.listeners=http://0.0.0.0:8082');
-  // As in Apache Kafka's image, so that `docker run -p 9092:9092` is enough.
+  // As in Apache Kafka's image, so that `docker run -p 9092:9092` is enough. A broker that is configured for a
+  // quorum or for ZooKeeper is one of several containers, so it advertises its host name, as in Bitnami's image.
   if (
-    !isSet(/^(advertised\.)?(listeners|host\.name|port)$|^controller\.quorum\./) &&
+    !isSet(/^(advertised\.)?(listeners|host\.name|port)$|^controller\.quorum\.|^zookeeper\.connect$/) &&
     !args.join().includes('--brokers')
   ) {
     defaults.push('advertised.listeners=PLAINTEXT://localhost:9092');
@@ -69,7 +68,7 @@ export function commandArguments([command, ...args], root = '') {
 }
 
 function logDirDefault(root) {
-  return `log.dir=${mountedVolume(root)?.join('') ?? '/var/lib/samsa/data'}`;
+  return `log.dir=${dataVolume(root).directory}`;
 }
 
 /**
@@ -77,7 +76,7 @@ function logDirDefault(root) {
  * variables that they export are added to `env`. Throws `ContainerError`.
  */
 export function runFirstScripts(env, root = '') {
-  const marker = `${root}${mountedVolume(root)?.[0] ?? '/var/lib/samsa'}/.user_scripts_initialized`;
+  const marker = `${root}${dataVolume(root).place}/.user_scripts_initialized`;
   const names = existsSync(root + SCRIPTS) ? readdirSync(root + SCRIPTS).filter((name) => name.endsWith('.sh')) : [];
   if (names.length === 0 || existsSync(marker)) return;
   for (const script of names.sort().map((name) => `${root}${SCRIPTS}/${name}`)) {
@@ -123,12 +122,6 @@ export function takeBitnamiSecurity(env) {
 /** `KAFKA_A_B` and `KAFKA_CFG_A_B` are `a.b`. Other variables are no key. */
 function keyOf(variable) {
   return (/^KAFKA_(?:CFG_)?(.*)/.exec(variable)?.[1] ?? '').toLowerCase().replaceAll('_', '.');
-}
-
-function mountedVolume(root) {
-  const lines = readFileSync(`${root}/proc/self/mountinfo`, 'utf8').split('\n');
-  const places = lines.map((line) => line.split(' ')[4]);
-  return VOLUMES.find(([place]) => places.includes(place));
 }
 
 /**

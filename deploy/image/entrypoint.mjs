@@ -3,17 +3,19 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import {
   ContainerError,
   commandArguments,
   isStart,
   labelOfNode,
   READY_SOCKET,
+  refuseRedpanda,
   runFirstScripts,
   startArguments,
   takeBitnamiSecurity,
 } from './container.mjs';
+import { ownershipError, persistenceWarning } from './volumes.mjs';
 
 /** Contains each message of Apache Kafka that a Testcontainers module or a script waits for. */
 const KAFKA_READY = '[KafkaServer id=1] started; Kafka Server started; Transitioning from RECOVERY to RUNNING';
@@ -24,12 +26,14 @@ let args = process.argv.slice(2);
 // Any user of the same group can then continue with the files.
 process.umask(0o002);
 try {
+  refuseRedpanda(args);
   if (isStart(args)) {
     runFirstScripts(env);
     const { RACK_NODE_NAME: node, RACK_NODE_LABEL: label } = env;
     if (node && label) env.KAFKA_BROKER_RACK = await labelOfNode({ env, node, label });
     args = startArguments(args, env);
     args.push(...takeBitnamiSecurity(env).flatMap((setting) => ['--default', setting]));
+    subscribe('samsa:configured', checkVolumes);
     subscribe('samsa:ready', answerHealthChecks);
     // Test mode prints exactly one line.
     if (!args.includes('--test')) subscribe('samsa:ready', logAsKafka);
@@ -44,6 +48,14 @@ try {
 }
 process.argv.splice(1, Infinity, main, ...args);
 await import(main);
+
+function checkVolumes({ config: { logDirs, metadataLogDir }, logger }) {
+  const warning = persistenceWarning(logDirs.map((path) => resolve(path)));
+  if (warning !== undefined) logger.warn({}, warning);
+  const errors = [...new Set([...logDirs, metadataLogDir])].flatMap((path) => ownershipError(path) ?? []);
+  for (const error of errors) logger.error({}, error);
+  if (errors.length > 0) process.exit(1);
+}
 
 function logAsKafka() {
   const msg = `ready, for tools that wait for Kafka's log: ${KAFKA_READY}`;

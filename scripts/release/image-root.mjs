@@ -30,6 +30,8 @@ const WRITABLE = [
   ...['/bitnami/kafka/config', '/kafka', '/tmp/kraft-combined-logs', '/tmp/kafka-logs'],
   ...['/opt/bitnami/kafka/config'],
 ];
+/** Where Apache's and Confluent's images have a sample `server.properties`. */
+const SAMPLE_DIRECTORIES = ['/opt/kafka/config', '/opt/kafka/config/kraft', '/etc/kafka', '/etc/kafka/kraft'];
 const MOUNT_POINTS = ['/etc/kafka/secrets', '/mnt/shared/config', '/docker-entrypoint-initdb.d'];
 
 /** The names in `deploy/image/tools/tools.ts`. */
@@ -112,6 +114,13 @@ function addSamsa(to, singleFile, { name, files }) {
   }
   to.directory(CONFLUENT, 0o777);
   to.write('/etc/kafka/kafka.properties', '', 0o666);
+  for (const directory of SAMPLE_DIRECTORIES) {
+    to.write(`${directory}/server.properties`, readFileSync(join(scripts, 'server.properties')), 0o666);
+    // `sed -i` replaces the file.
+    to.directory(directory, 0o777);
+  }
+  // Testcontainers for Rust writes its start script here.
+  to.directory('/opt/kafka', 0o1777);
   for (const path of NO_OPS) to.write(path, '#!/bin/bash\n', 0o755);
   to.directory('/tmp', 0o1777);
   for (const path of WRITABLE) to.directory(path, 0o777);

@@ -1,3 +1,4 @@
+import { join, sep } from 'node:path';
 import { diskAdvice } from '../common/platform/files/disk-advice.ts';
 import { isFileSystemError } from '../common/platform/files/file-system.ts';
 
@@ -17,13 +18,16 @@ const ADDRESS_ERRORS: Readonly<Record<string, string>> = {
 /** Maps each listener setting to the command-line flag that changes its port. */
 const PORT_FLAGS: Readonly<Record<string, string>> = { listeners: '--port', 'http.listeners': '--http-port' };
 
-export function sentence(failure: unknown): Sentence {
+/** @param logDirs advice about a file in one of these directories covers the whole directory */
+export function sentence(failure: unknown, logDirs: readonly string[] = []): Sentence {
   if (!(failure instanceof Error)) return { text: String(failure), isOurBug: true };
   const code = 'code' in failure && typeof failure.code === 'string' ? failure.code : undefined;
   const flag = PORT_FLAGS[/choose another in `([a-z.]+)`$/.exec(failure.message)?.[1] ?? ''];
   if (flag !== undefined) return { text: `${failure.message} or with ${flag}`, isOurBug: false };
+  const directory = logDirs.find((each) => 'path' in failure && String(failure.path).startsWith(join(each, sep)));
   const hint =
-    ADDRESS_ERRORS[code ?? ''] ?? (isFileSystemError(failure) && code !== 'ENOENT' ? diskAdvice(failure) : undefined);
+    ADDRESS_ERRORS[code ?? ''] ??
+    (isFileSystemError(failure) && code !== 'ENOENT' ? diskAdvice(failure, directory) : undefined);
   const text = hint === undefined ? failure.message : `${failure.message}: ${hint}`;
   const isOurBug =
     [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => failure instanceof kind) && !code;

@@ -1,4 +1,5 @@
 /** `samsa start`: loads the configuration and runs a broker until it receives a shutdown signal. */
+import { channel } from 'node:diagnostics_channel';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
@@ -93,6 +94,8 @@ export async function start(options: StartOptions): Promise<number> {
   });
   const logger = new LoggerLevels(base, rootLogLevel(config)).named('samsa');
   for (const warning of warnings) logger.warn({}, warning);
+  // The container image checks its volumes at this point (`deploy/image/entrypoint.mjs`).
+  channel('samsa:configured').publish({ config, logger });
 
   const end = endOf(options, logger);
   try {
@@ -124,7 +127,7 @@ export async function start(options: StartOptions): Promise<number> {
       logger.info({}, 'stopped before startup completed');
       return ExitCode.OK;
     }
-    const { text, isOurBug } = sentence(failure);
+    const { text, isOurBug } = sentence(failure, [...config.logDirs, config.metadataLogDir]);
     if (isOurBug) logger.error({ err: failure }, text);
     else logger.error({}, text);
     return failure instanceof InitError ? ExitCode.USAGE : ExitCode.FAILED;

@@ -12,11 +12,12 @@ const REPLICATION_FACTORS = [
   'default.replication.factor',
 ];
 /**
- * The IDs typically given to the first node of a cluster. Example configurations number their nodes from either 0 or 1.
+ * The IDs typically given to the first node of a cluster. Example configurations number their nodes from 0, 1 or 101,
+ * and ZooKeeper-based Kafka generated IDs from 1001.
  */
-const FIRST_IDS: ReadonlySet<number> = new Set([0, 1]);
-/** Matches numbered hostnames such as kafka1 or kafka-0.example.com. */
-const NUMBERED = /^[a-z][^.]*\d(?:\.|$)/i;
+const FIRST_IDS: ReadonlySet<number> = new Set([0, 1, 101, 1001]);
+/** Matches numbered hostnames such as kafka1 or kafka-0.example.com, but not the ID of a Docker container. */
+const NUMBERED = /^(?![0-9a-f]{12}$)[a-z][^.]*\d(?:\.|$)/i;
 const THIS_MACHINE = /^(?:localhost|127\..*|::1)$/;
 
 const MULTI_NODE_HINT =

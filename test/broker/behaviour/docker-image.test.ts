@@ -9,10 +9,12 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   commandArguments,
   isStart,
+  refuseRedpanda,
   runFirstScripts,
   startArguments,
   takeBitnamiSecurity,
 } from '../../../deploy/image/container.mjs';
+import { persistenceWarning } from '../../../deploy/image/volumes.mjs';
 import { container } from '../../support/container.ts';
 import { isWindows } from '../../support/platform.ts';
 
@@ -75,6 +77,35 @@ describe('the start command', () => {
     const files = (...args: string[]) => start(root, args).filter((arg) => arg.endsWith('.properties'));
     expect(files('start')).toEqual([file]);
     expect(files('start', '/my.properties')).toEqual(['/my.properties']);
+  });
+
+  test("advertises the host name if only ZooKeeper's address is set, as in Bitnami's old sample", () => {
+    expect(start(container([]), [], { KAFKA_CFG_ZOOKEEPER_CONNECT: 'zookeeper:2181' }).join()).not.toContain(
+      'advertised',
+    );
+  });
+
+  test.each([
+    [['/var/lib/kafka/data'], '/tmp/kraft-combined-logs', '/var/lib/kafka/data'],
+    [['/bitnami/kafka'], '/bitnami/kafka-logs', '/bitnami/kafka/data'],
+    [[], '/tmp/kafka-logs', '/var/lib/samsa/data'],
+  ])('warns that the volumes %j do not hold %s', (volumes, logDir, advised) => {
+    const root = container(volumes);
+    expect(persistenceWarning([logDir], root)).toContain(`KAFKA_LOG_DIRS=${advised}`);
+    expect(persistenceWarning([advised], root)).toBeUndefined();
+    expect(persistenceWarning([logDir], container([...volumes, logDir]))).toBeUndefined();
+  });
+
+  test("points to the guide for Redpanda's command", () => {
+    expect(readFileSync(join(project, 'docs/docker.md'), 'utf8')).toContain('# Coming from Redpanda');
+    for (const args of [
+      ['redpanda', 'start'],
+      ['redpanda start', '--smp 1'],
+      ['start', '--kafka-addr=0.0.0.0:9092'],
+    ]) {
+      expect(() => refuseRedpanda(args)).toThrow('"Coming from Redpanda" in docs/docker.md');
+    }
+    expect(() => refuseRedpanda(['topic', 'list', '-b', 'redpanda:9092'])).not.toThrow();
   });
 
   test('exposes the control interface only in test mode', () => {

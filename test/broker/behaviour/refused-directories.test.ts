@@ -66,6 +66,13 @@ it.runIf(isRoot)('the error for files that root left in the log directory sugges
   expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
 });
 
+it.runIf(isRoot)('one chown command covers the log directory, whichever file was refused first', async () => {
+  const directory = place();
+  chmodSync(directory, 0o777);
+  writeFileSync(join(directory, 'meta.properties'), '', { mode: 0o600 });
+  expect(/chown -R \d+ (.*?)(?: as root)?"/.exec(await failedStart(directory))?.[1]).toBe(directory);
+});
+
 it.runIf(isRoot)('the error for a config file owned by another user suggests chown', async () => {
   const directory = place();
   const file = join(directory, 'server.properties');

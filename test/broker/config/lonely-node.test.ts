@@ -31,6 +31,7 @@ test.each([
     { ...ZOOKEEPER, KAFKA_BROKER_ID: '2', KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' },
     /^node\.id \(or broker\.id\) is 2/,
   ],
+  ['the broker after 1001', { ...ZOOKEEPER, KAFKA_BROKER_ID: '1002' }, /^node\.id \(or broker\.id\) is 1002/],
   [
     'a broker whose ZooKeeper settings were removed',
     { KAFKA_BROKER_ID: '3', KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka3:9092' },
@@ -62,6 +63,11 @@ test.each([
     'a replication factor of 3 for the transaction state topic only',
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1', KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3' },
   ],
+  [
+    'the first ID that ZooKeeper-based Kafka generated',
+    { ...ZOOKEEPER, KAFKA_BROKER_ID: '1001', KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' },
+  ],
+  ['its container ID as host name', { ...ZOOKEEPER, KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://f3a9c0de71b2:9092' }],
   ['a non-default node ID and only local listeners', { KAFKA_NODE_ID: '7' }],
   [
     'a controller listener through which other nodes can join',

@@ -21,6 +21,7 @@ describe('meta.properties', () => {
 
   it.each([
     ['version=0\nbroker.id=1\ncluster.id=x\n', 'ZooKeeper'],
+    ['version=0\nbroker.id=1001\n', 'remove its volume'],
     ['version=2\nnode.id=1\ncluster.id=x\n', 'has version 2; only version 1 is supported'],
     ['version=1\nnode.id=1\n', 'has no cluster.id'],
     ['version=1\nnode.id=one\ncluster.id=x\n', 'has node.id "one"'],

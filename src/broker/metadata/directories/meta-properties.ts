@@ -69,7 +69,8 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
   const version = entries.get('version');
   if (version === '0') {
     throw new DirectoryError(
-      `${path} has version 0, which is used by ZooKeeper-based Kafka; migrate that cluster to KRaft first`,
+      `${path} has version 0, which is used by ZooKeeper-based Kafka; migrate that cluster to KRaft first. ` +
+        'If the data is disposable, empty the directory, or remove its volume (docker volume rm)',
     );
   }
   if (version === RECOVERING_VERSION) {
