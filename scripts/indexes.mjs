@@ -11,6 +11,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 /** The folders to index, each with the pattern of files to include. */
 const folders = {
   'src/broker/handlers': /^\d.*\.ts$/,
+  'src/broker/handlers/samsa': /^(?!index\.|samsa-handler\.).*\.ts$/,
   'protocol/schema': /^\d.*\.ts$/,
   'protocol/schema/records': /^(?!index\.).*\.ts$/,
 };

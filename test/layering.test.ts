@@ -88,7 +88,13 @@ const folderRules: ImportRules = {
   'broker/scheduler': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
   'broker/handlers': [...withHandlers, 'common/security'],
   'broker/effective-config': [...withHandlers, 'common/net'],
-  'broker/ports.ts': [...withMetadata, 'common/metrics', 'broker/effective-config', 'broker/peers'],
+  'broker/ports.ts': [
+    ...withMetadata,
+    'common/metrics',
+    'broker/effective-config',
+    'broker/peers',
+    'broker/health/status-reports.ts',
+  ],
   'broker/peers': clusterClient,
   'broker/dispatch': clusterClient,
   'broker/health': [...withMetadata, 'broker/raft', 'broker/replication', 'broker/tier', 'admin/health'],
@@ -223,12 +229,12 @@ const fetchers = [
 const jsonParsers = [
   'common/collections/untrusted-json.ts',
   // Worker threads and sandboxes, or small messages.
-  ...['json-values.ts', 'search/searched-message.ts'].map((file) => `services/http/${file}`),
+  'services/http/search/searched-message.ts',
   'services/schema-registry/formats',
   // Requests, which have limits of their own.
   ...['json/json-skeleton.ts', 'json/request-json.ts'].map((file) => `services/http/${file}`),
   // What brokers, administrators or an identity provider wrote.
-  ...['protocol/samsa/broker-reports.ts', 'protocol/samsa/diagnostics.ts'],
+  'protocol/samsa/schema/read-trace.ts',
   ...[
     'admin/mirror/definition.ts',
     'common/platform/logging',

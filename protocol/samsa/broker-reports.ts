@@ -1,10 +1,4 @@
-/**
- * Status reports that a Samsa broker provides in addition to Kafka's protocol (ADR 0054). Each report is JSON of at
- * most 32,767 bytes, which DescribeConfigs returns only if the request names its key. Brokers register reports with
- * `ConfigView.report`, and clients read them with `readReport`. Keys and shapes must stay compatible between versions.
- *
- * Share partition locks are reported separately, as tagged fields in `schema/90-describe-share-group-offsets.ts`.
- */
+/** The status reports of a broker. Its parts add them to `StatusReports`, and DescribeBrokerStatus returns them. */
 
 export interface BrokerReports {
   /** The status of automatic balancing. Null except on the broker that runs the balancer. */
@@ -19,50 +13,46 @@ export interface BrokerReports {
   readonly corruption: readonly Finding[];
   /** Findings about the partitions that the broker cannot serve. */
   readonly partitions: readonly Finding[];
-  /** What `samsa cluster accept-loss` would give up. Entries that do not fit in the report are omitted. */
+  /** What `samsa cluster accept-loss` would give up. */
   readonly losses: readonly LossReport[];
   /** The status of tiered storage, or null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
-  /**
-   * The mirrors for which this broker copies data or syncs metadata. Only brokers that support mirror topics provide
-   * this report.
-   */
+  /** The mirrors for which this broker copies data or syncs metadata. */
   readonly mirrors: readonly MirrorReport[];
-  /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
-  readonly history: object;
-  /** This broker's entries for `GET /cluster/throttled`. The HTTP API validates them against its schema. */
-  readonly throttled: readonly object[];
+  /** Only brokers that serve HTTP provide `history` and `throttled`. */
+  readonly history: ActivityHistory;
+  readonly throttled: readonly ThrottledClient[];
   /** The version of Samsa. */
   readonly version: string;
 }
 
 export type ReportName = keyof BrokerReports;
 
-export const REPORT_KEYS: Readonly<Record<ReportName, string>> = {
-  autoBalance: 'samsa.auto.balance.status',
-  certificates: 'samsa.report.certificates',
-  limits: 'samsa.report.limits',
-  dataSafety: 'samsa.report.data.safety',
-  corruption: 'samsa.report.corruption',
-  partitions: 'samsa.report.partitions',
-  losses: 'samsa.report.losses',
-  tier: 'samsa.report.tier',
-  mirrors: 'samsa.report.mirrors',
-  history: 'samsa.report.history',
-  throttled: 'samsa.report.throttled',
-  version: 'samsa.report.version',
-};
+/** A report is null if it was not requested, or if the broker does not provide it. */
+export type BrokerStatus = { readonly [Name in ReportName]: BrokerReports[Name] | null };
 
-export function encodeReport(report: BrokerReports[ReportName]): string {
-  return JSON.stringify(report);
+/** The body of `GET /broker/history`, with one array element per interval. */
+interface ActivityHistory {
+  readonly intervalMs: number;
+  readonly seconds: readonly number[];
+  readonly messagesIn: readonly number[];
+  readonly bytesIn: readonly number[];
+  readonly bytesOut: readonly number[];
+  readonly produceMs: readonly (number | null)[];
+  readonly fetchMs: readonly (number | null)[];
+  readonly residentBytes: readonly number[];
+  readonly cpu: readonly number[];
 }
 
-/** Finds a report in the configs of a DescribeConfigs response. Null if it is missing, as with Apache Kafka. */
-export function decodeReport<Name extends ReportName>(
-  name: Name,
-  configs: readonly { readonly name: string; readonly value: string | null }[],
-): BrokerReports[Name] | null {
-  return JSON.parse(configs.find((config) => config.name === REPORT_KEYS[name])?.value ?? 'null');
+/** An entry of `GET /cluster/throttled`. */
+interface ThrottledClient {
+  readonly user: string;
+  readonly clientId: string;
+  readonly ip: string;
+  readonly quota: string;
+  readonly limit: number;
+  readonly rate: number;
+  readonly throttleMs: number;
 }
 
 /** A health check result, shown with the same wording by `samsa doctor`, `samsa cluster` and the console. */
@@ -91,9 +81,6 @@ export interface LossReport {
 /** The place of a loss that belongs to no current partition, such as a corrupt journal. */
 export const NO_PARTITION = { topic: '', partition: -1 } as const;
 
-/** As the path in an AlterReplicaLogDirs request, this accepts the reported losses of the partitions (ADR 0160). */
-export const ACCEPT_LOSS = 'samsa:accept-loss';
-
 /** One broker's report on the part of a mirror that it handles. A lag value is null while it is unknown. */
 export interface MirrorReport {
   readonly name: string;
@@ -107,9 +94,8 @@ export interface MirrorReport {
   /** The number of partitions that this broker copies, and their total lag. */
   readonly partitions: number;
   readonly lag: number | null;
-  /** The topics that are lagging or have a problem. `isCut` is set if the list was truncated to fit the report. */
+  /** The topics that are lagging or have a problem. */
   readonly topics: readonly { readonly topic: string; readonly lag: number | null; readonly problem: string | null }[];
-  readonly isCut: boolean;
   /** The result of the last metadata sync. Null except on the broker that coordinates the mirror. */
   readonly sync: {
     readonly problems: readonly string[];
@@ -135,10 +121,7 @@ export interface PromotionAccount {
 export const MAX_FAILING_TOPICS = 20;
 
 export interface TierReport {
-  /**
-   * The remote size of each topic, summed over the partitions that this broker leads. Topics that do not fit in the
-   * report are omitted.
-   */
+  /** The remote size of each topic, summed over the partitions that this broker leads. */
   readonly remoteBytes: readonly (readonly [topic: string, bytes: number])[];
   readonly failure: TierFailure | null;
 }

@@ -1,7 +1,4 @@
-/**
- * What a Samsa broker reports about the applications that use it (ADR 0135). Like the reports in `broker-reports.ts`,
- * these are read with DescribeConfigs. The config key carries the query, and the JSON result may span several values.
- */
+/** What a Samsa broker reports about the applications that use it (ADR 0135). `schema/` has the wire formats. */
 import type { ErrorName } from '../errors.ts';
 
 /** Each code has a section in docs/findings.md. Codes are stable. */
@@ -185,22 +182,8 @@ export interface TracePage {
   readonly hasGaps: boolean;
 }
 
-export const DIAGNOSTICS_KEY = 'samsa.report.diagnostics:';
-
-export type DiagnosticsQuery =
-  | { readonly report: 'findings' | 'clients' }
-  | ({ readonly report: 'trace' } & TraceFilter)
-  /** For brokers only. */
-  | { readonly report: 'evidence'; readonly topics: readonly string[]; readonly clientIds: readonly string[] };
-
-export function diagnosticsKey(query: DiagnosticsQuery): string {
-  return DIAGNOSTICS_KEY + JSON.stringify(query);
-}
-
-/** Joins the values of a response. Returns null if there are none, as with Apache Kafka. */
-export function decodeDiagnostics<Result>(configs: readonly { readonly value: string | null }[]): Result | null {
-  return configs.length === 0 ? null : JSON.parse(configs.map(({ value }) => value).join(''));
-}
+/** The client libraries of one family share their config names. */
+export type LibraryFamily = 'java' | 'librdkafka' | 'kafkajs' | 'python' | 'sarama' | 'kafka-go' | 'samsa' | 'other';
 
 /** Identifies a finding while its evidence changes. */
 export function findingKey(finding: Omit<ApplicationFinding, 'sinceMs'>): string {

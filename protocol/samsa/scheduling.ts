@@ -1,6 +1,6 @@
 /**
  * Samsa's extensions for delayed messages and queue retries (ADR 0098). They use only Kafka's wire formats: record
- * headers, a reserved base offset and a reserved ListOffsets timestamp.
+ * headers and a reserved base offset.
  */
 
 /**
@@ -33,12 +33,6 @@ export function isScheduleHeader({ key }: { readonly key: string }): boolean {
  * rejects any base offset other than 0, so it can never deliver these records early.
  */
 export const SCHEDULER_REQUEST_OFFSET = 0x53_43_48_45_44;
-
-/**
- * The special ListOffsets timestamp that requests the number of scheduled messages for a partition. Apache Kafka
- * responds to it with UNSUPPORTED_VERSION.
- */
-export const SCHEDULED_COUNT_TIMESTAMP = -10_000;
 
 /**
  * Returns the ID by which users refer to a scheduled message. Colons are safe as separators, because topic names cannot

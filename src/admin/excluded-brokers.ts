@@ -4,10 +4,9 @@
  */
 
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
-import { REPORT_KEYS } from '../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs } from '../client/resources/configs.ts';
-import { describeBroker } from '../client/samsa/reports.ts';
+import { describeBroker, isSamsaCluster } from '../client/samsa/reports.ts';
 import { EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
@@ -20,7 +19,7 @@ export async function excludedBrokers(cluster: Cluster): Promise<number[]> {
 /** Adds a broker to the exclusion list, or removes it. Does nothing on Apache Kafka. */
 export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): Promise<void> {
   return cluster.retrying(async () => {
-    if ((await valueOnAnyBroker(cluster, REPORT_KEYS.autoBalance)) === undefined) return;
+    if (!(await isSamsaCluster(cluster))) return;
     const before = await excludedBrokers(cluster);
     if (before.includes(id) === isExcluded) return;
     const removal = before.length === 1 ? AlterConfigOp.DELETE : AlterConfigOp.SUBTRACT;

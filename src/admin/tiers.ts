@@ -83,8 +83,7 @@ function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, 
 
 /** Fetches each broker's tiered storage report, which is null for Apache Kafka and for brokers that do not respond. */
 export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
-  return fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, async (id) => {
-    const report = id < 0 ? null : await readReport(cluster, id, 'tier');
-    return Array.isArray(report?.remoteBytes) ? report : null;
-  });
+  return fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, async (id) =>
+    id < 0 ? null : readReport(cluster, id, 'tier'),
+  );
 }

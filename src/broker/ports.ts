@@ -10,6 +10,7 @@ import type { Executor } from '../common/platform/workers/executor.ts';
 import type { Sandbox } from '../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
 import type { ConfigView } from './effective-config/config-view.ts';
+import type { StatusReports } from './health/status-reports.ts';
 import type { DiskSpace } from './log/directories/disk-space.ts';
 import type { ExpiryClock } from './log/expiry-clock.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
@@ -25,6 +26,7 @@ export interface BrokerPorts {
   /** The free space of each usable log directory and of the metadata log directory, by path. */
   readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
   readonly limits: Limits;
+  readonly reports: StatusReports;
   readonly clock: Clock;
   /** The clock for heartbeats, elections and timeouts between nodes (see `NodeOptions`). */
   readonly livenessClock: Clock;

@@ -8,6 +8,7 @@ import type { FastifyInstance } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { errorName } from '../../protocol/errors.ts';
+import { samsaApis } from '../../protocol/samsa/schema/requests.ts';
 import { apis } from '../../protocol/schema/requests.ts';
 import { SOCKETS } from '../fuzz/corpus/http.ts';
 import {
@@ -90,7 +91,7 @@ test('every Kafka API refuses a user without ACLs, or hides what the user may no
   );
   const { connect, scene } = await startSecured();
   const found: string[] = [];
-  for (const { request, response } of apis) {
+  for (const { request, response } of [...apis, ...samsaApis]) {
     const client = await connect('mallory', request.listeners?.includes('broker') ? 'USERS' : 'CONTROLLER');
     const { version, valid } = requestVariants(request, scene, { longNames: 1, requests: 1, entries: 1, jsonBytes: 1 });
     const result = await client.request([request, response], version, valid as never);

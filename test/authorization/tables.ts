@@ -3,11 +3,12 @@
  * the APIs and routes that exist, so a new one fails until it has an entry here.
  */
 
-/** The APIs by their error, which names the first resource that Apache Kafka authorizes. */
+/** The APIs by their error, which names the first resource that Apache Kafka authorizes. Samsa's own come last. */
 export const DENIED_APIS = {
   TOPIC_AUTHORIZATION_FAILED: `
     Produce Fetch ListOffsets Metadata CreateTopics DeleteTopics DeleteRecords OffsetForLeaderEpoch DescribeConfigs
-    AlterConfigs CreatePartitions IncrementalAlterConfigs DescribeProducers DescribeTopicPartitions`,
+    AlterConfigs CreatePartitions IncrementalAlterConfigs DescribeProducers DescribeTopicPartitions
+    DescribeDelayedMessages`,
   GROUP_AUTHORIZATION_FAILED: `
     OffsetCommit OffsetFetch FindCoordinator JoinGroup Heartbeat LeaveGroup SyncGroup DescribeGroups DeleteGroups
     OffsetDelete ConsumerGroupHeartbeat ConsumerGroupDescribe ShareGroupHeartbeat ShareGroupDescribe ShareFetch
@@ -22,14 +23,16 @@ export const DENIED_APIS = {
     AlterPartition UpdateFeatures Envelope FetchSnapshot BrokerRegistration BrokerHeartbeat UnregisterBroker
     AllocateProducerIds ControllerRegistration AssignReplicasToDirs ListConfigResources AddRaftVoter RemoveRaftVoter
     UpdateRaftVoter InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState
-    ReadShareGroupStateSummary UnregisterController`,
+    ReadShareGroupStateSummary UnregisterController
+    DescribeBrokerStatus AcceptLoss DescribeClients ReadTrace ReadEvidence`,
 };
 
 /** The APIs that need no ACL in Apache Kafka. They return only the user's own data, or what ACLs let it describe. */
 export const OPEN_APIS = `
   ListGroups SaslHandshake ApiVersions SaslAuthenticate CreateDelegationToken RenewDelegationToken
   ExpireDelegationToken DescribeDelegationToken DescribeCluster ListTransactions GetTelemetrySubscriptions
-  PushTelemetry`;
+  PushTelemetry
+  DescribeFindings`;
 
 export const ROUTES = {
   /** Served without authentication. */

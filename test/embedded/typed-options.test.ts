@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { isSamsaApi } from '../../protocol/samsa/schema/define.ts';
 import { brokerHandlers } from '../../src/broker/handlers/table.ts';
 import { startBroker } from '../../src/index.ts';
 // Preload this module. It is normally imported lazily, which is slow in tests because each module must be compiled
@@ -11,7 +12,12 @@ const PRICE = { type: 'record', name: 'Price', fields: [{ name: 'cents', type: '
 test('the type of the api option lists exactly the APIs that a broker serves', () => {
   const source = readFileSync(new URL('../../src/embedded/faults/api-name.ts', import.meta.url), 'utf8');
   const typed = Array.from(source.matchAll(/'(\w+)'/g), ([, name]) => `${name}Request`);
-  expect(typed.sort()).toEqual(brokerHandlers.map(({ request }) => request.name).sort());
+  expect(typed.sort()).toEqual(
+    brokerHandlers
+      .filter(({ request }) => !isSamsaApi(request))
+      .map(({ request }) => request.name)
+      .sort(),
+  );
 });
 
 test('misspelled names are errors at compile time and at run time', async () => {

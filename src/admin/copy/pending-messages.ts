@@ -18,10 +18,9 @@ import {
   SCHEDULER_SHARE,
   SchedulerRecordType,
 } from '../../../protocol/samsa/scheduler-log.ts';
-import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/samsa/scheduling.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsetsOnce } from '../../client/consume/offsets.ts';
+import { scheduledCountsOnce } from '../../client/samsa/scheduling.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
@@ -222,8 +221,7 @@ export async function lackOfRoom(cluster: Cluster, needed: number, targets: read
     skipped.has(name!) ? [] : partitions.map(({ partitionIndex: partition }) => ({ topic: name!, partition })),
   );
   // An unavailable partition is counted as empty, so that it does not block an unrelated copy.
-  for (const held of (await listOffsetsOnce(cluster, others, SCHEDULED_COUNT_TIMESTAMP)).found.values())
-    free -= Math.max(held, 0);
+  for (const held of (await scheduledCountsOnce(cluster, others)).found.values()) free -= Math.max(held, 0);
   const room = Math.max(0, Math.floor(SCHEDULER_SHARE * free));
   if (needed <= room) return null;
   return `this cluster has room for ${count(room, 'delayed message')}, not for ${needed}; raise ${MAX_MESSAGES_CONFIG} and restart its brokers`;

@@ -1,6 +1,6 @@
 /** Describes the nodes of a cluster and diagnoses their problems. */
 
-import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
@@ -9,7 +9,7 @@ import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { type LogDir, sizesIn } from '../../client/resources/log-dirs.ts';
-import { configsOfBrokers } from '../../client/samsa/reports.ts';
+import { configsOfBrokers, fromBrokers, readReports } from '../../client/samsa/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { mirrorFindings } from '../mirror/mirror-status.ts';
@@ -182,12 +182,15 @@ async function autoBalanceFindings(
   brokerIds: readonly number[],
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const keys = [AUTO_BALANCE, REPORT_KEYS.autoBalance, EXCLUDED_BROKERS];
-  const configs = await configsOfBrokers(cluster, brokerIds, keys, timeoutMs);
+  const [configs, statuses] = await Promise.all([
+    configsOfBrokers(cluster, brokerIds, [AUTO_BALANCE, EXCLUDED_BROKERS], timeoutMs),
+    fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (id) => readReports(cluster, id, ['autoBalance'])),
+  ]);
+  const samsaBrokers = statuses.flatMap(({ report }) => report ?? []);
   const valuesOf = (key: string) => configs.flat().flatMap(({ name, value }) => (name === key && value ? [value] : []));
-  const findings = configs.flatMap((ofBroker) => decodeReport('autoBalance', ofBroker) ?? []);
+  const findings = samsaBrokers.flatMap(({ autoBalance }) => autoBalance ?? []);
   const on = valuesOf(AUTO_BALANCE).filter((value) => value === 'true').length;
-  if (on > 0 && on < valuesOf(REPORT_KEYS.autoBalance).length) {
+  if (on > 0 && on < samsaBrokers.length) {
     const advice = `Set ${AUTO_BALANCE} to the same value on all brokers.`;
     findings.push({ status: 'warning', text: 'automatic balancing is enabled on only some brokers', advice });
   }

@@ -1,17 +1,17 @@
 /** Records and checks the time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
 
 import { AlterConfigOp } from '../../../protocol/constants.ts';
-import { type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
-import { configsOfBrokers } from '../../client/samsa/reports.ts';
+import { configsOfBrokers, isSamsaCluster } from '../../client/samsa/reports.ts';
 import { DEFAULT_MAX_BACKUP_AGE_MS, LAST_BACKUP, MAX_BACKUP_AGE } from '../../common/config/backup-keys.ts';
 import { roughly } from '../../common/config/units.ts';
-import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';
+import { ALL_BROKERS } from '../excluded-brokers.ts';
 
 /** Stores the time of the backup in the cluster's configs. Does nothing on Apache Kafka. */
 export async function recordBackup(cluster: Cluster, timeMs: number): Promise<void> {
-  if ((await valueOnAnyBroker(cluster, REPORT_KEYS.dataSafety)) === undefined) return;
+  if (!(await isSamsaCluster(cluster))) return;
   await alterConfigs(cluster, ALL_BROKERS, [
     { name: LAST_BACKUP, value: String(timeMs), configOperation: AlterConfigOp.SET },
   ]);

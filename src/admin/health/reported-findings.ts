@@ -1,7 +1,7 @@
 /** Collects the health findings that brokers report about themselves. */
-import { decodeReport, type Finding, REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { configsOfBrokers } from '../../client/samsa/reports.ts';
+import { fromBrokers, readReports } from '../../client/samsa/reports.ts';
 
 const REPORTS = ['partitions', 'dataSafety', 'corruption', 'certificates', 'limits'] as const;
 
@@ -14,9 +14,10 @@ export async function reportedFindings(
   brokerIds: readonly number[],
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const keys = REPORTS.map((name) => REPORT_KEYS[name]);
-  const responses = await configsOfBrokers(cluster, brokerIds, keys, timeoutMs);
-  return REPORTS.flatMap((name) => responses.flatMap((configs) => decodeReport(name, configs) ?? []));
+  const responses = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (id) =>
+    readReports(cluster, id, REPORTS),
+  );
+  return REPORTS.flatMap((name) => responses.flatMap(({ report }) => report?.[name] ?? []));
 }
 
 /**

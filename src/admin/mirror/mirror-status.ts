@@ -105,7 +105,7 @@ function statusOf(
     const { name: topic, partitions, error, isStopping } = stored;
     const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
     const shares = reported.get(topic) ?? [];
-    const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
+    const isKnown = state === 'mirroring' && isComplete;
     const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
     const lag = isKnown ? sumOf(shares.map((each) => each.lag)) : null;
     return { topic, partitions, state, lag, problem, missed: gapsOf(stored) };

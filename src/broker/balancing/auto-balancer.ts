@@ -74,7 +74,7 @@ export class AutoBalancer {
   /** Subscribes to metadata changes. */
   start(): Promise<void> {
     this.#stopping.addEventListener('abort', () => this.#resign(), { once: true });
-    this.#ports.view.report('autoBalance', () => (this.#term && this.#status) ?? null);
+    this.#ports.reports.provide('autoBalance', () => (this.#term && this.#status) ?? null);
     return this.#metadata.addListener((image, delta) => {
       if (this.#stopping.aborted) return;
       this.#history.follow(image, delta);

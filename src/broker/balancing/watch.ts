@@ -14,7 +14,7 @@ export async function watchAutoBalance(
 ): Promise<void> {
   const stopping = new AbortController();
   running.add('automatic balancing', () => stopping.abort());
-  ports.view.report('autoBalance', () => null);
+  ports.reports.provide('autoBalance', () => null);
   let isLoaded = false;
   const check = async (): Promise<void> => {
     const { samsaAutoBalance, samsaAutoBalanceMoves } = ports.view.current();

@@ -151,14 +151,6 @@ export function describeLoggers(levels: ReadonlyMap<string, string>): ConfigEntr
   }));
 }
 
-/**
- * Wraps a status value that the broker reports about itself in a read-only config entry, so that DescribeConfigs can
- * return it.
- */
-export function describeReport(name: string, value: string): ConfigEntry {
-  return entry(name, { type: 'STRING', importance: 'LOW' }, value, [], true);
-}
-
 const topicNames = Object.keys(topicKeys) as (keyof typeof topicKeys)[];
 const topicEntries = topicNames.sort().map((name): [keyof typeof topicKeys, TopicKey] => [name, topicKeys[name]]);
 

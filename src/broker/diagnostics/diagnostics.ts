@@ -5,20 +5,28 @@
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { JOIN_GROUP_MEMBER_EPOCH, SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
-import type { ApplicationFinding, ConnectedClient } from '../../../protocol/samsa/diagnostics.ts';
+import type {
+  ApplicationFinding,
+  ConnectedClient,
+  TraceFilter,
+  TracePage,
+} from '../../../protocol/samsa/diagnostics.ts';
+import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
+import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
+import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
+import { READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
-import { DESCRIBE_CONFIGS, type describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
-import { type Decoded, type Message, versionRange } from '../../../protocol/schema/table.ts';
+import { type Message, versionRange } from '../../../protocol/schema/table.ts';
 import type { Connection } from '../../common/net/connection.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { ConfigEntry } from '../config/describe.ts';
 import type { ObservedRequest, RequestObserver } from '../dispatch/observation.ts';
 import { apiName } from '../dispatch/request-stats.ts';
+import { wouldAllow } from '../handlers/access/access.ts';
 import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
 import { isLocal, type Link, senderOf } from './collectors/clients.ts';
 import { Collectors } from './collectors/collectors.ts';
@@ -28,8 +36,8 @@ import { detect } from './detectors/detect.ts';
 import type { Found } from './detectors/detector.ts';
 import { FindingLog } from './finding-log.ts';
 import { Gatherer } from './gather.ts';
+import { evidenceToWire } from './leader-evidence.ts';
 import type { DiagnosticsPorts } from './ports.ts';
-import { queryIn, type Reports, respond, wouldAllow } from './queries.ts';
 import type { TraceLog } from './trace.ts';
 import { Tracer } from './tracer.ts';
 
@@ -42,6 +50,10 @@ const ACTIVE_MS = 40_000;
 /** How old a result may be, so that clients cannot keep the broker examining. */
 const QUERY_AGE_MS = 1000;
 const METRICS_AGE_MS = 15_000;
+/** Envelopes come from brokers, and reading the diagnostics must not change them. */
+const UNOBSERVED = new Set<Message>(
+  [ENVELOPE, DESCRIBE_FINDINGS, DESCRIBE_CLIENTS, READ_TRACE, READ_EVIDENCE].map(([request]) => request),
+);
 /** The client IDs of brokers on the inter-broker listener. Apache Kafka's, in the second group, send no software name. */
 const NODE_CLIENT_ID = /^broker-(\d+)(?:(-fetcher-\d+|-txn-marker-sender)$|-|$)/;
 /** The client IDs of the broker's own in-process clients. */
@@ -120,8 +132,7 @@ export class Diagnostics implements RequestObserver {
   }
 
   #collect(observed: ObservedRequest, link: Link | undefined): void {
-    if ((link === undefined && !this.#isFromApplication(observed)) || observed.is(ENVELOPE)) return;
-    if (observed.is(DESCRIBE_CONFIGS) && queryIn(observed.request) !== undefined) return;
+    if ((link === undefined && !this.#isFromApplication(observed)) || UNOBSERVED.has(observed.api.request)) return;
     const nowMs = this.#ports.clock.monotonic();
     if (this.#tracer.isOn) this.#tracer.completed(observed, nowMs);
     this.#collectors.completed(observed, link, nowMs);
@@ -240,20 +251,17 @@ export class Diagnostics implements RequestObserver {
     return this.#collectors.clients.describe(clock.monotonic(), clock.now());
   }
 
-  /** Returns undefined unless the request is a diagnostics query (see `protocol/samsa/diagnostics.ts`). */
-  respondTo(
-    request: Decoded<typeof describeConfigsRequest>,
-    context: RequestContext,
-  ): Promise<ConfigEntry[]> | undefined {
-    const query = queryIn(request);
-    if (query === undefined || this.#ports.config.samsaDiagnostics === 'off') return undefined;
-    const reports: Reports = {
-      findings: () => this.#recent(QUERY_AGE_MS),
-      clients: () => this.clients(),
-      trace: (filter) => this.#tracer.read(filter),
-      evidence: (topics, clientIds) => this.#gatherer.asLeader(topics, clientIds),
-    };
-    return respond(query, reports, this.#ports.authorizer, context);
+  /** The findings for a client's request, which may be up to a second old. */
+  recentFindings(): Promise<readonly ApplicationFinding[]> {
+    return this.#recent(QUERY_AGE_MS);
+  }
+
+  trace(filter: TraceFilter): TracePage {
+    return this.#tracer.read(filter);
+  }
+
+  evidence(topics: readonly string[], clientIds: readonly string[]) {
+    return evidenceToWire(this.#gatherer.asLeader(topics, clientIds));
   }
 
   /** Forgets all evidence, for a test broker's reset. */

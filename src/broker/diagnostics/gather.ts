@@ -1,12 +1,5 @@
-/**
- * Assembles the evidence for the detectors. A group's coordinator sees its members and commits, but only the partition
- * leaders see what it reads, so the coordinator asks them.
- */
-import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
-import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
-import { decodeDiagnostics, diagnosticsKey } from '../../../protocol/samsa/diagnostics.ts';
-import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { readableAssignment, readSubscription } from '../../client/groups/consumer-protocol.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
@@ -17,7 +10,8 @@ import { isAcquirable, isComplete } from '../share/window.ts';
 import { senderOf } from './collectors/clients.ts';
 import type { Collectors } from './collectors/collectors.ts';
 import { MAX_NAME_CHARS } from './collectors/recent.ts';
-import type { BlockedQueue, Evidence, GroupView, KeySample, MemberView, PartitionView, Read } from './evidence.ts';
+import type { BlockedQueue, Evidence, GroupView, MemberView, PartitionView, Read } from './evidence.ts';
+import { evidenceFromWire, type LeaderEvidence } from './leader-evidence.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import { similarTopic } from './similar-topic.ts';
 
@@ -33,15 +27,6 @@ const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
 const MAX_READS = 100_000;
 const MAX_TROUBLED = 100;
 const MAX_TYPO_SEARCHES = 20;
-
-/** What one broker knows about some topics and clients. */
-interface LeaderEvidence {
-  readonly nowMs: number;
-  readonly partitions: readonly PartitionView[];
-  readonly keys: readonly KeySample[];
-  /** Those of the requested client IDs that have connected to it. */
-  readonly clientIds: readonly string[];
-}
 
 type Offsets = readonly (TopicPartition & { readonly offset: number })[];
 type Described = Pick<GroupView, 'groupId' | 'isManaged' | 'isStable' | 'members'>;
@@ -220,22 +205,14 @@ export class Gatherer {
   /** Resolves to null if the broker does not respond in time, or runs Apache Kafka. */
   async #ask(id: number, topics: readonly string[], clientIds: readonly string[]): Promise<LeaderEvidence[] | null> {
     const { clock, brokerClient } = this.#ports;
-    const keys = [
-      ...inPieces(topics).map((piece) => diagnosticsKey({ report: 'evidence', topics: piece, clientIds: [] })),
-      ...inPieces(clientIds).map((piece) => diagnosticsKey({ report: 'evidence', topics: [], clientIds: piece })),
-    ];
-    if (keys.length === 0) return [];
+    if (topics.length === 0 && clientIds.length === 0) return [];
     if (this.#late.has(id)) return null;
-    const send = async (key: string): Promise<LeaderEvidence> => {
-      const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: `${id}`, configurationKeys: [key] }];
-      const { results } = await brokerClient.send(id, DESCRIBE_CONFIGS, { resources }, 'diagnostics');
-      const evidence = decodeDiagnostics<LeaderEvidence>(results[0]?.configs ?? []);
-      if (evidence === null) throw new KafkaError('UNSUPPORTED_VERSION', `broker ${id} has no diagnostics`);
-      shiftTimes(evidence, clock.monotonic() - evidence.nowMs);
-      return evidence;
-    };
     let found: LeaderEvidence[] | null | undefined;
-    const asking = Promise.all(keys.map(send))
+    const asking = brokerClient
+      .send(id, READ_EVIDENCE, { topics, clientIds })
+      .then((response) =>
+        response.errorCode === ErrorCode.NONE ? [evidenceFromWire(response, clock.monotonic())] : null,
+      )
       // A detector that lacks evidence finds nothing. Health checks report the unreachable broker.
       .catch(() => null)
       .then((responses) => {
@@ -388,28 +365,4 @@ function unlessMoved<T>(fallback: T): (failure: unknown) => T {
     if (failure instanceof KafkaError) return fallback;
     throw failure;
   };
-}
-
-/** Splits names into lists that fit in a config key. */
-function inPieces(names: readonly string[]): string[][] {
-  const pieces: string[][] = [];
-  let room = 0;
-  for (const name of names) {
-    const chars = JSON.stringify(name).length + 1;
-    if (chars > room) {
-      pieces.push([]);
-      room = MAX_NAME_LENGTH - 200;
-    }
-    pieces.at(-1)!.push(name);
-    room -= chars;
-  }
-  return pieces;
-}
-
-/** Converts the times in another broker's evidence to this broker's clock. Their names all end in `Ms`. */
-function shiftTimes(value: object, byMs: number): void {
-  for (const [name, inner] of Object.entries(value)) {
-    if (typeof inner === 'number' && name.endsWith('Ms')) Reflect.set(value, name, inner + byMs);
-    else if (typeof inner === 'object' && inner !== null) shiftTimes(inner, byMs);
-  }
 }

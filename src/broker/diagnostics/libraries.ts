@@ -1,6 +1,8 @@
 /** Recognizes client libraries, and holds what each one calls the settings that findings recommend. */
 
-export type Family = 'java' | 'librdkafka' | 'kafkajs' | 'python' | 'sarama' | 'kafka-go' | 'samsa' | 'other';
+import type { LibraryFamily } from '../../../protocol/samsa/diagnostics.ts';
+
+export type Family = LibraryFamily;
 
 /** Who sent a request. Fetch requests name no group, so the client ID and host link a reader to a group member. */
 export interface Sender {

@@ -94,7 +94,7 @@ export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdver
  * response.
  */
 export class Dispatcher<Context extends ServingContext> {
-  readonly #byKey: (Served<Context> | undefined)[] = [];
+  readonly #byKey = new Map<number, Served<Context>>();
   readonly #names = new NameCache();
   readonly #broker: Context;
   readonly #stats: RequestStats;
@@ -122,7 +122,7 @@ export class Dispatcher<Context extends ServingContext> {
     for (const handler of handlers) {
       const versions = servedVersions(handler);
       const { name, apiKey } = handler.request;
-      this.#byKey[apiKey!] = new Served(handler, versions, stats.of(name, versions.high), unsent);
+      this.#byKey.set(apiKey!, new Served(handler, versions, stats.of(name, versions.high), unsent));
     }
   }
 
@@ -132,7 +132,7 @@ export class Dispatcher<Context extends ServingContext> {
    */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
-    const served = this.#byKey[apiKey];
+    const served = this.#byKey.get(apiKey);
     if (served === undefined)
       throw new CloseConnection(`request with API key ${apiKey}, which is not supported on this listener`);
     const { handler, versions } = served;
@@ -225,7 +225,7 @@ export class Dispatcher<Context extends ServingContext> {
     if (isForwardable(apiKey, this.#broker.listenerType) === false) {
       throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
     }
-    const served = this.#byKey[apiKey];
+    const served = this.#byKey.get(apiKey);
     // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
     if (served === undefined)
       throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope does not contain a supported request');

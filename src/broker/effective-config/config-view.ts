@@ -1,11 +1,5 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  type BrokerReports,
-  encodeReport,
-  REPORT_KEYS,
-  type ReportName,
-} from '../../../protocol/samsa/broker-reports.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
@@ -23,7 +17,6 @@ import {
   describeClusterConfigs,
   describeGroupConfigs,
   describeLoggers,
-  describeReport,
   describeTopicConfigs,
   NO_DYNAMIC_CONFIGS,
 } from '../config/describe.ts';
@@ -74,7 +67,6 @@ export class ConfigView {
     ...NO_DYNAMIC_CONFIGS,
     byType: new Map(),
   };
-  readonly #reports = new Map<string, () => string>();
   #image: () => MetadataImage | undefined = () => undefined;
 
   constructor(config: BrokerConfig, loggers: Pick<LoggerLevels, 'levels'>, logger: Logger) {
@@ -169,18 +161,6 @@ export class ConfigView {
 
   cleanerConfig(): CleanerConfig {
     return cleanerConfig(this.current().settings);
-  }
-
-  /**
-   * Registers a report: when a DescribeConfigs request for this broker asks for the report's config key, the result of
-   * `read()` is returned as the value (ADR 0054).
-   */
-  report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
-    this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
-  }
-
-  reports(keys: readonly string[]): ConfigEntry[] {
-    return [...this.#reports].flatMap(([key, read]) => (keys.includes(key) ? [describeReport(key, read())] : []));
   }
 
   /**

@@ -13,7 +13,6 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/samsa/scheduling.ts';
 import {
   LIST_OFFSETS,
   type listOffsetsRequest,
@@ -71,7 +70,6 @@ export const listOffsets = handler({
     const isolation = isolationOf(request);
     const counts = countPartitions(request.topics);
     const searches: Search[] = [];
-    const pending: Promise<unknown>[] = [];
     const begin = (topic: string, { partitionIndex, currentLeaderEpoch, timestamp }: PartitionRequest) => {
       const response: PartitionResponse = { partitionIndex };
       try {
@@ -82,29 +80,21 @@ export const listOffsets = handler({
         checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
         const partition = broker.replicas.get({ topic, partition: partitionIndex });
         partition.checkLeader(currentLeaderEpoch);
-        if (Number(timestamp) === SCHEDULED_COUNT_TIMESTAMP) {
-          pending.push(
-            broker.schedulerClient.count(partition, poolClientOf(context)).then(
-              (offset) => Object.assign(response, { offset }),
-              (thrown) => setError(response, thrown, context),
-            ),
-          );
-        } else if (
+        if (
           context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
           timestamp < EARLIEST_PENDING_UPLOAD_TIMESTAMP
         ) {
           throw new KafkaError('UNSUPPORTED_VERSION', `timestamp ${timestamp} needs a newer ListOffsets version`);
-        } else {
-          const found = lookUp(partition, timestamp, isolation);
-          if (found !== undefined) setFound(response, found, context);
-          else
-            searches.push({
-              partition,
-              timestamp,
-              isTiered: partition.log.logStartOffset < partition.log.localStartOffset,
-              response,
-            });
         }
+        const found = lookUp(partition, timestamp, isolation);
+        if (found !== undefined) setFound(response, found, context);
+        else
+          searches.push({
+            partition,
+            timestamp,
+            isTiered: partition.log.logStartOffset < partition.log.localStartOffset,
+            response,
+          });
       } catch (thrown) {
         setError(response, thrown, context);
       }
@@ -114,10 +104,11 @@ export const listOffsets = handler({
       name,
       partitions: onePerPartition(partitions).map((entry) => begin(name, entry)),
     }));
-    if (searches.length > 0) pending.push(searchAll(searches, request, context, broker));
-    // Each search keeps a batch in memory, so a connection runs one such request at a time, as in Kafka.
-    if (pending.length > 0) context.holdNextRequest();
-    await Promise.all(pending);
+    if (searches.length > 0) {
+      // Each search keeps a batch in memory, so a connection runs one such request at a time, as in Kafka.
+      context.holdNextRequest();
+      await searchAll(searches, request, context, broker);
+    }
     return { topics };
   },
 

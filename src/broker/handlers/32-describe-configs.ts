@@ -24,18 +24,13 @@ export const describeConfigs = handler({
       const { resourceType, resourceName } = unknown;
       throw new KafkaError('INVALID_REQUEST', `Unexpected resource type ${resourceType} for resource ${resourceName}`);
     }
-    const describe = (resourceType: number, resourceName: string, keys: readonly string[]) => {
+    const describe = (resourceType: number, resourceName: string) => {
       checkConfigAccess(broker, context, AclOperation.DESCRIBE_CONFIGS, resourceType, resourceName);
-      const configs = broker.describeConfigs(resourceType, resourceName);
-      const isThisBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
-      const reports = isThisBroker ? broker.describeReports(keys) : [];
-      return reports.length === 0 ? configs : [...configs, ...reports];
+      return broker.describeConfigs(resourceType, resourceName);
     };
     // Build only one response at a time per connection, because a 40 KB request can produce a 200 MB response and
     // clients can pipeline their requests.
     if (!(await context.responseTurn())) return null;
-    const queried = broker.listenerType === 'broker' ? broker.diagnostics.respondTo(request, context) : undefined;
-    if (queried !== undefined) return { results: [{ ...request.resources[0], configs: await queried }] };
     const results = await describeResources(request, describe, broker.timeBudget.slices().begin());
     return { results };
   },

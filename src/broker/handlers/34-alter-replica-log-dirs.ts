@@ -1,7 +1,6 @@
 /** AlterReplicaLogDirs (KIP-113): moves replicas between this broker's log directories in the background. */
 
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
-import { ACCEPT_LOSS } from '../../../protocol/samsa/broker-reports.ts';
 import {
   ALTER_REPLICA_LOG_DIRS,
   type alterReplicaLogDirsRequest,
@@ -42,8 +41,7 @@ export const alterReplicaLogDirs = handler({
 
 async function move(broker: BrokerContext, topic: string, partition: number, path: string): Promise<number> {
   try {
-    if (path === ACCEPT_LOSS) await broker.losses.accept({ topic, partition });
-    else await broker.moves.begin({ topic, partition }, path);
+    await broker.moves.begin({ topic, partition }, path);
     return ErrorCode.NONE;
   } catch (thrown) {
     const error = toKafkaError(thrown);

@@ -1,5 +1,12 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
-import type { describeConfigsRequest } from '../../../protocol/schema/32-describe-configs.ts';
+import type { BrokerReports } from '../../../protocol/samsa/broker-reports.ts';
+import type {
+  ApplicationFinding,
+  ConnectedClient,
+  TraceFilter,
+  TracePage,
+} from '../../../protocol/samsa/diagnostics.ts';
+import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
@@ -175,11 +182,6 @@ export interface ControllerContext {
   readonly configRules: ControllerConfig;
   /** Returns the configs of a resource. Throws `KafkaError` if the resource or its type is unknown. */
   describeConfigs(resourceType: number, resourceName: string): ConfigEntry[];
-  /**
-   * Returns the requested broker status reports as read-only config entries, so that they can be fetched with
-   * DescribeConfigs (ADR 0054).
-   */
-  describeReports(keys: readonly string[]): ConfigEntry[];
   /** The configs of a new topic, for the CreateTopics response. */
   describeNewTopic(
     name: string,
@@ -225,12 +227,12 @@ export interface BrokerContext extends ControllerContext {
     subscribe(clientInstanceId: string, client: ClientDescription): Promise<InstanceSubscription>;
     push(push: Push, client: ClientDescription): Promise<void>;
   };
+  readonly reports: { read(names: readonly string[]): Partial<BrokerReports> };
   readonly diagnostics: {
-    /** Returns undefined unless the request is a query for findings, clients or a trace (ADR 0135). */
-    respondTo(
-      request: Decoded<typeof describeConfigsRequest>,
-      context: RequestContext,
-    ): Promise<ConfigEntry[]> | undefined;
+    recentFindings(): Promise<readonly ApplicationFinding[]>;
+    clients(): readonly ConnectedClient[];
+    trace(filter: TraceFilter): TracePage;
+    evidence(topics: readonly string[], clientIds: readonly string[]): Encodable<(typeof READ_EVIDENCE)[1]>;
   };
   readonly producerIds: { next(): Promise<number> };
   /**

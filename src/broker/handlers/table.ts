@@ -2,12 +2,15 @@
 import type { ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { ControllerContext } from './context.ts';
 import type { Handler } from './handler.ts';
-import * as declared from './index.ts';
+import * as kafkaHandlers from './index.ts';
+import * as samsaHandlers from './samsa/index.ts';
 
 /**
  * The handlers' message types are erased here. This is safe, because each handler is only used with its own schemas.
  */
-const handlers: readonly Handler[] = Object.values(declared).sort((a, b) => a.request.apiKey! - b.request.apiKey!);
+const handlers: readonly Handler[] = [...Object.values(kafkaHandlers), ...Object.values(samsaHandlers)].sort(
+  (a, b) => a.request.apiKey! - b.request.apiKey!,
+);
 
 export const brokerHandlers: readonly Handler[] = servedOn('broker').map((handler) =>
   handler.forwarding === 'always'

@@ -13,10 +13,7 @@ interface DataSafetySources {
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
-/**
- * The maximum number of partitions that are listed by name in a reported problem. This keeps the report within its size
- * limit.
- */
+/** The maximum number of partitions that a finding lists by name. */
 const MAX_NAMED = 10;
 const DELETION_REPORTED_MS = 24 * 60 * 60_000;
 

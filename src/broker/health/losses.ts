@@ -7,9 +7,6 @@ import type { LogManager } from '../log/directories/log-manager.ts';
 import { logsWithLostRecords } from './data-safety.ts';
 import { type FaultSources, type Loss, partitionFaults } from './partition-faults.ts';
 
-/** Keeps the report within its size limit. */
-const MAX_REPORT_BYTES = 30_000;
-
 export class Losses {
   readonly #sources: FaultSources & { readonly logs: LogManager; readonly logger: Logger };
   readonly #accepting = new Mutex();
@@ -19,13 +16,7 @@ export class Losses {
   }
 
   report(): LossReport[] {
-    let bytes = 0;
-    return this.#all()
-      .map(({ topicPartition: { topic, partition }, effect }) => ({ topic, partition, effect }))
-      .filter((loss) => {
-        bytes += Buffer.byteLength(JSON.stringify(loss)) + 1;
-        return bytes < MAX_REPORT_BYTES;
-      });
+    return this.#all().map(({ topicPartition: { topic, partition }, effect }) => ({ topic, partition, effect }));
   }
 
   /** Accepts the reported losses of a partition. Does nothing if it has none. */

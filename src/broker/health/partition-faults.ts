@@ -38,7 +38,7 @@ interface Fault {
   readonly loss?: Omit<Loss, 'topicPartition'> | undefined;
 }
 
-/** Keeps the report within its size limit. */
+/** Keeps the findings short enough to read. */
 const MAX_FINDINGS = 10;
 const START_OTHERS = 'If other brokers have replicas, start them, and the records are copied from there.';
 

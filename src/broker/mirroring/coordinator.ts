@@ -31,8 +31,6 @@ const PROMOTION_INTERVAL_MS = 500;
 const FINAL_CHECK_MS = 5_000;
 const MAX_REPORTED = 8;
 const MAX_REPORTED_CHARS = 400;
-/** Enough for `MAX_REPORTED` lines of ordinary text. */
-const MAX_REPORTED_BYTES = 3300;
 /** The most lines that one sync logs. A single cause can produce a line for each topic or group. */
 const MAX_LOGGED = 100;
 
@@ -113,14 +111,12 @@ export class MirrorCoordinator {
     this.#wake();
   }
 
-  /** @param share this mirror's part of the broker's report, from 0 to 1 */
-  report(share: number): MirrorReport['sync'] {
+  report(): MirrorReport['sync'] {
     if (this.#result === undefined) return null;
-    const maxBytes = share * MAX_REPORTED_BYTES;
     return {
-      problems: some(this.#result.problems, maxBytes),
-      notes: some(this.#result.notes, maxBytes),
-      waitingFor: this.#waitingFor && shortened(this.#waitingFor, maxBytes / 2),
+      problems: some(this.#result.problems),
+      notes: some(this.#result.notes),
+      waitingFor: this.#waitingFor?.slice(0, MAX_REPORTED_CHARS) ?? null,
     };
   }
 
@@ -328,19 +324,8 @@ function partitionsOf(topics: readonly MirrorTopic[]): TopicPartition[] {
   );
 }
 
-/** Shortens lines to fit into a report, and says how many are left out. */
-function some(lines: readonly string[], maxBytes = MAX_REPORTED_BYTES): string[] {
-  const kept = lines.slice(0, MAX_REPORTED).map((line) => shortened(line, maxBytes));
-  while (kept.length > 1 && jsonBytes(kept) > maxBytes) kept.pop();
+/** Shortens a list of problems for display, and adds how many are omitted. */
+function some(lines: readonly string[]): string[] {
+  const kept = lines.slice(0, MAX_REPORTED).map((line) => line.slice(0, MAX_REPORTED_CHARS));
   return kept.length < lines.length ? [...kept, `and ${lines.length - kept.length} more; see the broker logs`] : kept;
-}
-
-function shortened(line: string, maxBytes: number): string {
-  let kept = line.slice(0, MAX_REPORTED_CHARS);
-  while (kept.length > 1 && jsonBytes(kept) > maxBytes) kept = kept.slice(0, kept.length * 0.8);
-  return kept;
-}
-
-function jsonBytes(value: unknown): number {
-  return Buffer.byteLength(JSON.stringify(value));
 }

@@ -92,21 +92,12 @@ export class Mirror {
     }
   }
 
-  /**
-   * Returns the mirror's status report. It lists only topics that are lagging or have a problem, and only as many as
-   * fit in `maxBytes`.
-   * @param share this mirror's part of the room for problems and notes, from 0 to 1
-   */
-  report(maxBytes: number, share: number): MirrorReport {
+  /** Returns the mirror's status report. It lists only topics that are lagging or have a problem. */
+  report(): MirrorReport {
     const topics = this.fetcher?.topics() ?? [];
     const behind = topics
       .filter(({ lag, problem }) => lag !== 0 || problem !== null)
       .map(({ topic, lag, problem }) => ({ topic, lag, problem }));
-    let bytes = 0;
-    const listed = behind.filter((topic) => {
-      bytes += Buffer.byteLength(JSON.stringify(topic));
-      return bytes <= maxBytes;
-    });
     const servers = this.#sourceCluster?.config.bootstrapServers ?? [];
     return {
       name: this.name,
@@ -114,9 +105,8 @@ export class Mirror {
       problem: this.#source instanceof Error ? this.#source.message.slice(0, MAX_PROBLEM_CHARS) : null,
       partitions: topics.reduce((sum, { partitions }) => sum + partitions, 0),
       lag: behind.some(({ lag }) => lag === null) ? null : behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0),
-      topics: listed,
-      isCut: listed.length < behind.length,
-      sync: this.#coordinator?.report(share) ?? null,
+      topics: behind,
+      sync: this.#coordinator?.report() ?? null,
     };
   }
 

@@ -7,12 +7,8 @@ import type { MetadataImage } from '../metadata/image/image.ts';
 import { Mirror } from './mirror.ts';
 import type { MirrorPorts } from './ports.ts';
 
-/**
- * The size limit for the topic list in a report. A report is sent as a config value, which cannot exceed 32,767 bytes,
- * so this limit leaves room for the other fields.
- */
-const MAX_TOPIC_REPORT_BYTES = 12_000;
-const MAX_ACCOUNT_BYTES = 8_000;
+/** How many accounts of finished promotions a broker keeps. */
+const MAX_ACCOUNTS = 20;
 
 export class Mirrors {
   readonly #ports: MirrorPorts;
@@ -37,8 +33,7 @@ export class Mirrors {
   }
 
   report(): MirrorReport[] {
-    const share = 1 / this.#mirrors.size;
-    const running = Array.from(this.all, (mirror) => mirror.report(share * MAX_TOPIC_REPORT_BYTES, share));
+    const running = Array.from(this.all, (mirror) => mirror.report());
     return [...running, ...this.#promoted];
   }
 
@@ -52,11 +47,10 @@ export class Mirrors {
       partitions: 0,
       lag: 0,
       topics: [],
-      isCut: false,
       sync: null,
       account,
     });
-    while (Buffer.byteLength(JSON.stringify(this.#promoted)) > MAX_ACCOUNT_BYTES) this.#promoted.shift();
+    if (this.#promoted.length > MAX_ACCOUNTS) this.#promoted.shift();
   }
 
   #applyDefinitions(image: MetadataImage): void {

@@ -16,7 +16,7 @@ export class MirrorWatch {
 
   constructor(ports: MirrorPorts) {
     this.#ports = ports;
-    ports.view.report('mirrors', () => this.#mirrors?.report() ?? []);
+    ports.reports.provide('mirrors', () => this.#mirrors?.report() ?? []);
   }
 
   /** The running mirrors. Undefined until the first mirror is created in the cluster. */

@@ -203,7 +203,7 @@ export class Broker {
 
   /** Publishes a report that other brokers can read with DescribeConfigs. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
-    this.#opened.parts.view.report(name, read);
+    this.#opened.parts.reports.provide(name, read);
   }
 
   /**

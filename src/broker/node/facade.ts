@@ -89,7 +89,7 @@ export interface BrokerFacade extends NodeFacade {
   quotaUsage(): readonly QuotaUsage[];
   /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;
-  /** Publishes a report that other brokers can read with DescribeConfigs. The report must not exceed 32,767 bytes. */
+  /** Publishes a report that DescribeBrokerStatus returns. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void;
   /** Reports the usage of a limit in the metrics and in health checks. */
   readonly watchLimit: Limits['watch'];

@@ -79,7 +79,6 @@ export function controllerContext(
     supportedFeatures: featuresFor,
     configRules: view.controllerConfig,
     describeConfigs: (resourceType, resourceName) => view.describe(resourceType, resourceName),
-    describeReports: (keys) => view.reports(keys),
     describeNewTopic: (name, wanted) => view.describeNewTopic(name, wanted),
   };
 }
@@ -129,6 +128,7 @@ export interface BrokerParts extends NodeParts {
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly moves: LogDirMoves;
+  readonly reports: BrokerContext['reports'];
   readonly losses: BrokerContext['losses'];
   readonly coordinators: Coordinators;
   readonly groups: GroupCoordinator;

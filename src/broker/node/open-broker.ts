@@ -141,6 +141,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...peers,
     ...coordinating,
     expiryClock: ports.expiryClock,
+    reports: ports.reports,
     configFollowers,
     mirrorWatch: new MirrorWatch({ ...ports, metadata, replicas }),
     topics,

@@ -38,6 +38,7 @@ import {
   whereHttpIs,
 } from '../effective-config/component-options.ts';
 import { ConfigView } from '../effective-config/config-view.ts';
+import { StatusReports } from '../health/status-reports.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
@@ -148,14 +149,15 @@ export async function openNode(
   const view = new ConfigView(config, loggers, logger);
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('certificate checks', () => certificates.close());
-  view.report('certificates', () => certificates.findings());
-  view.report('version', () => packageJson.version);
+  const reports = new StatusReports();
+  reports.provide('certificates', () => certificates.findings());
+  reports.provide('version', () => packageJson.version);
   const limits = new Limits();
   limits.watch('heap', () => {
     const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
     return { used, max };
   });
-  view.report('limits', () =>
+  reports.provide('limits', () =>
     limits
       .warnings()
       .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
@@ -197,6 +199,7 @@ export async function openNode(
     buffers,
     diskSpaces,
     limits,
+    reports,
     onFatal(failure) {
       logger.error({ err: failure }, `${failure.message}; shutting down the broker`);
       onFatal?.(failure);

@@ -19,7 +19,7 @@ interface Dependencies {
 }
 
 export function openScrub(
-  { config, view, clock, loggers }: BrokerPorts,
+  { config, reports, clock, loggers }: BrokerPorts,
   { logs, replicas, brokerClient, image }: Dependencies,
   running: RunningParts,
 ): { readonly repair: SegmentRepair; readonly scrub: Scrub; readonly losses: Losses } {
@@ -40,10 +40,10 @@ export function openScrub(
     bytesPerSecond: config.samsaLogScrubBytesPerSecond,
   });
   logs.watchCorruption((...report) => scrub.verifySoon(...report));
-  view.report('corruption', () => repair.findings());
-  view.report('partitions', () => partitionFaultFindings(nodeId, { replicas, repair }));
+  reports.provide('corruption', () => repair.findings());
+  reports.provide('partitions', () => partitionFaultFindings(nodeId, { replicas, repair }));
   const losses = new Losses({ logs, replicas, repair, logger });
-  view.report('losses', () => losses.report());
+  reports.provide('losses', () => losses.report());
   running.add('scrub', () => scrub.stop());
   return { repair, scrub, losses };
 }

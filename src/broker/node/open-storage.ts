@@ -28,7 +28,7 @@ export async function openStorage(
   failed: ReadonlyMap<string, Error>,
   running: RunningParts,
 ): Promise<Storage> {
-  const { config, view, loggers, clock, expiryClock, onFatal } = ports;
+  const { config, view, reports, loggers, clock, expiryClock, onFatal } = ports;
   const logDirs = new LogDirs({
     life,
     clock,
@@ -52,7 +52,7 @@ export async function openStorage(
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
-  view.report('dataSafety', () => [
+  reports.provide('dataSafety', () => [
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
     ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
   ]);

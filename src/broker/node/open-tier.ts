@@ -26,10 +26,10 @@ const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts'
 
 /** Opens tiered storage, or returns null if it is not configured. Rejects with `ConfigError` for invalid settings. */
 export async function openTier(ports: BrokerPorts, neighbours: Dependencies, make = loadTier): Promise<Tier | null> {
-  const { config, view, fs, clock, random, loggers, buffers } = ports;
+  const { config, view, reports, fs, clock, random, loggers, buffers } = ports;
   if (!hasRemoteStorage(config)) {
     const startMs = clock.monotonic();
-    view.report('tier', () => reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs));
+    reports.provide('tier', () => reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs));
     return null;
   }
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
@@ -53,7 +53,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
   }).catch((cause) => {
     throw new ConfigError(`${cause.message}.`, { cause });
   });
-  view.report('tier', () => tier.report());
+  reports.provide('tier', () => tier.report());
   return tier;
 }
 

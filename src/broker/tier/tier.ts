@@ -203,8 +203,6 @@ function paced(clock: Clock, maxBytesPerSecond: () => number) {
 // The following code reports the state of a broker's tiered partitions to `samsa doctor`, `samsa topic describe` and
 // the web console.
 
-/** Together with `MAX_FAILING_TOPICS`, these limits keep a report below the Kafka protocol's 32 KB string limit. */
-const MAX_SIZES_CHARS = 20_000;
 const MAX_REASON_CHARS = 1000;
 
 /**
@@ -220,14 +218,7 @@ function tierReport(all: Iterable<TieredPartition>, lasting: readonly TieredPart
     if (partition.isLeader) sizes.set(id.topic, (sizes.get(id.topic) ?? 0) + each.status().remoteBytes);
     if (each.failure?.error instanceof StoreError || each.remote.failure !== undefined) failing.add(each);
   }
-  let chars = 0;
-  const remoteBytes = [...sizes]
-    .sort(([, a], [, b]) => b - a)
-    .filter((entry) => {
-      chars += JSON.stringify(entry).length + 1;
-      return chars <= MAX_SIZES_CHARS;
-    });
-  return { remoteBytes, failure: failureOf([...failing], nowMs) };
+  return { remoteBytes: [...sizes], failure: failureOf([...failing], nowMs) };
 }
 
 function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFailure | null {

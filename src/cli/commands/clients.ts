@@ -1,5 +1,6 @@
 /** `samsa clients` and `samsa trace`: who is connected, and what they request. */
 import type { PartitionSummary, TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
+import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { connectedClients, readTrace } from '../../client/samsa/diagnostics.ts';
@@ -50,7 +51,7 @@ export interface TraceFlags {
 
 export async function trace({ cluster, output, stderr, printSignal }: Session, flags: TraceFlags): Promise<void> {
   const { client: clientId, topic, group: groupId, api, count = Number.POSITIVE_INFINITY } = flags;
-  const names = apis.map(({ request }) => request.name.replace(/Request$/, ''));
+  const names = [...apis, ...samsaApis].map(({ request }) => request.name.replace(/Request$/, ''));
   if (api !== undefined && !names.some((name) => name.toLowerCase() === api.toLowerCase()))
     throw new UsageError(`there is no API ${api}.${didYouMean(api, names)}`);
   const durationMs = Number(plainValue('duration.ms', flags.duration));

@@ -4,7 +4,7 @@
  */
 import { extname } from 'node:path';
 import { text as streamText } from 'node:stream/consumers';
-import { REPORT_KEYS } from '../../../protocol/samsa/broker-reports.ts';
+import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Reference } from '../../client/schemas/schema-content.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
@@ -109,10 +109,10 @@ async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
  * writing to their topic could give two schemas the same ID.
  */
 async function requireOwnRegistry({ cluster }: Session): Promise<void> {
-  // Only Samsa brokers expose the data safety report, so its presence identifies the cluster as Samsa. Brokers include
-  // `schema.registry` in their configs only if it has been set.
-  const isSamsa = (await brokerSetting(cluster, REPORT_KEYS.dataSafety)) !== undefined;
-  const mode = isSamsa ? ((await brokerSetting(cluster, 'schema.registry')) ?? 'full') : undefined;
+  const isSamsa = (await cluster.any()).versionOf(DESCRIBE_BROKER_STATUS[0]) !== undefined;
+  const mayReadConfigs = (await brokerSetting(cluster, 'node.id')) !== undefined;
+  // Brokers include `schema.registry` in their configs only if it has been set.
+  const mode = isSamsa && mayReadConfigs ? ((await brokerSetting(cluster, 'schema.registry')) ?? 'full') : undefined;
   if (mode === 'full') return;
   const why =
     mode === undefined

@@ -4,17 +4,17 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import {
   type ApplicationFinding,
   type ConnectedClient,
-  type DiagnosticsQuery,
-  decodeDiagnostics,
-  diagnosticsKey,
   mergeClients,
   mergeFindings,
   type TracedRequest,
   type TraceFilter,
-  type TracePage,
 } from '../../../protocol/samsa/diagnostics.ts';
+import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
+import { DESCRIBE_FINDINGS, findingFromWire } from '../../../protocol/samsa/schema/describe-findings.ts';
+import { READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { Cluster } from '../cluster.ts';
-import { describeBroker, fromBrokers } from './reports.ts';
+import { fromBrokers } from './reports.ts';
+import { sendIfSupported } from './send.ts';
 
 /** Longer than a broker waits for other brokers. */
 const TIMEOUT_MS = 4000;
@@ -25,15 +25,15 @@ const TIMEOUT_MS = 4000;
  */
 export async function applicationFindings(cluster: Cluster, brokers?: Iterable<number>): Promise<ApplicationFinding[]> {
   const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, (id) =>
-    ask<ApplicationFinding[]>(cluster, id, { report: 'findings' }),
+    sendIfSupported(cluster, id, DESCRIBE_FINDINGS, {}),
   );
-  return mergeFindings(responses.flatMap(({ report }) => report ?? []));
+  return mergeFindings(responses.flatMap(({ report }) => report?.findings.map(findingFromWire) ?? []));
 }
 
 /** Rejects unless the user may describe the cluster. */
 export async function connectedClients(cluster: Cluster): Promise<ConnectedClient[]> {
-  const responses = await askAll<ConnectedClient[]>(cluster, () => ({ report: 'clients' }));
-  return mergeClients(responses.flatMap(({ report }) => report));
+  const responses = await askAll(cluster, (id) => sendIfSupported(cluster, id, DESCRIBE_CLIENTS, {}));
+  return mergeClients(responses.flatMap(({ report }) => report.clients));
 }
 
 export interface ClusterTracePage {
@@ -51,27 +51,27 @@ export interface ClusterTracePage {
 export async function readTrace(cluster: Cluster, filter: TraceFilter, cursor = ''): Promise<ClusterTracePage> {
   const positions = new Map<number, number>();
   for (const [, id, sequence] of cursor.matchAll(/\b(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
-  const pages = await askAll<TracePage>(cluster, (id) => ({ ...filter, report: 'trace', after: positions.get(id) }));
+  const pages = await askAll(cluster, (id) =>
+    sendIfSupported(cluster, id, READ_TRACE, { ...filter, after: positions.get(id) }),
+  );
   for (const { id, report } of pages) positions.set(id, report.next);
   return {
-    requests: pages.flatMap(({ report }) => report.requests).sort((a, b) => a.timestampMs - b.timestampMs),
+    requests: pages
+      .flatMap(({ report }) => report.requests.map(tracedFromWire))
+      .sort((a, b) => a.timestampMs - b.timestampMs),
     cursor: Array.from(positions, (position) => position.join(':')).join(),
     hasGaps: pages.some(({ report }) => report.hasGaps),
   };
 }
 
-async function ask<Result>(cluster: Cluster, id: number, query: DiagnosticsQuery): Promise<Result | null> {
-  return decodeDiagnostics<Result>(await describeBroker(cluster, id, [diagnosticsKey(query)]));
-}
-
 /** Skips brokers that do not respond. Rejects if none does. */
-async function askAll<Result>(cluster: Cluster, queryFor: (id: number) => DiagnosticsQuery) {
+async function askAll<Result>(cluster: Cluster, ask: (id: number) => Promise<Result | null>) {
   let failure: unknown = new KafkaError(
     'UNSUPPORTED_VERSION',
     'no broker reports its clients: that needs Samsa, with samsa.diagnostics set to basic or full',
   );
   const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS }, (id) =>
-    ask<Result>(cluster, id, queryFor(id)).catch((thrown) => {
+    ask(id).catch((thrown) => {
       failure = thrown;
       return null;
     }),

@@ -1,10 +1,12 @@
-/** Reads the status reports that Samsa brokers provide as an extension to the Kafka protocol (ADR 0054). */
+/** Reads the status reports that Samsa brokers provide as an extension to the Kafka protocol (ADR 0200). */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { decodeReport, REPORT_KEYS, type ReportName } from '../../../protocol/samsa/broker-reports.ts';
+import type { BrokerStatus, ReportName } from '../../../protocol/samsa/broker-reports.ts';
+import { DESCRIBE_BROKER_STATUS, statusFromWire } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../resources/configs.ts';
+import { sendIfSupported } from './send.ts';
 
 /**
  * Queries the given brokers (default: all live brokers) and returns their reports, sorted by broker ID. A report is
@@ -23,15 +25,32 @@ export async function fromBrokers<T>(
   return responses.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));
 }
 
-/**
- * Reads one of a broker's status reports and decodes it from JSON. Resolves with null if the broker does not provide
- * that report.
- */
-export async function readReport<Name extends ReportName>(cluster: Cluster, id: number, name: Name) {
-  return decodeReport(name, await describeBroker(cluster, id, [REPORT_KEYS[name]]));
+/** Reads some of a broker's status reports. Resolves with null if the broker is not Samsa. */
+export async function readReports<Name extends ReportName>(
+  cluster: Cluster,
+  id: number,
+  reports: readonly Name[],
+): Promise<Pick<BrokerStatus, Name> | null> {
+  const response = await sendIfSupported(cluster, id, DESCRIBE_BROKER_STATUS, { reports });
+  return response && statusFromWire(response);
 }
 
-/** Reads a broker's configs and status reports in a single request. */
+/** Resolves with null if the broker does not provide the report. */
+export async function readReport<Name extends ReportName>(
+  cluster: Cluster,
+  id: number,
+  name: Name,
+): Promise<BrokerStatus[Name] | null> {
+  return (await readReports(cluster, id, [name]))?.[name] ?? null;
+}
+
+/** Whether the first broker in the metadata is Samsa. Rejects if it is, but the user may not describe its configs. */
+export async function isSamsaCluster(cluster: Cluster): Promise<boolean> {
+  const [first] = (await cluster.metadata([])).brokers;
+  return first !== undefined && (await readReports(cluster, first.nodeId, [])) !== null;
+}
+
+/** Reads some of a broker's configs. */
 export function describeBroker(cluster: Cluster, id: number, keys: readonly string[]) {
   return describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: String(id) }, { keys });
 }

@@ -1,12 +1,14 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { CANCEL_HEADER, SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/samsa/scheduling.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { CANCEL_HEADER } from '../../../protocol/samsa/scheduling.ts';
+import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { listOffsets, listOffsetsOnce } from '../consume/offsets.ts';
-import { throwIfFailed } from '../errors.ts';
+import { groupByLeader, worstOf } from '../consume/offsets.ts';
+import { errorOf, throwIfFailed } from '../errors.ts';
 import type { Message } from '../messages.ts';
 import type { ProduceOutcome } from '../produce/delivery.ts';
+import { sendIfSupported } from './send.ts';
 
 /** Parses a delayed message's ID (see `scheduleId`) into its parts. Throws a `TypeError` if the ID is invalid. */
 function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
@@ -38,8 +40,43 @@ export async function cancelScheduled(
 
 /** Whether the partition's leader is a Samsa broker rather than an Apache Kafka broker. */
 export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promise<boolean> {
-  const counts = listOffsets(cluster, [partition], SCHEDULED_COUNT_TIMESTAMP, undefined, 'UNSUPPORTED_VERSION');
-  return counts.then(({ size }) => size > 0);
+  return cluster.retrying(async () => {
+    const { found, failure } = await scheduledCountsOnce(cluster, [partition]);
+    if (failure !== undefined) throw failure;
+    return found.size > 0;
+  });
+}
+
+/**
+ * Counts the scheduled messages of partitions, keyed by `topic-partition`, without retries. Omits the partitions that an
+ * Apache Kafka broker leads. If any count fails, `failure` is one of the errors, preferably a non-retriable one.
+ */
+export async function scheduledCountsOnce(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<{ readonly found: ReadonlyMap<string, number>; readonly failure: unknown }> {
+  const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
+  const found = new Map<string, number>();
+  const failures: unknown[] = [...leaderless.values()];
+  const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
+    const topics = byTopic(led).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
+    const response = await sendIfSupported(cluster, leader, DESCRIBE_DELAYED_MESSAGES, { topics });
+    // Keep only one partition for each error code, because capturing a stack trace is slow.
+    const failed = new Map<number, string>();
+    for (const { name: topic, partitions: counts } of response?.topics ?? []) {
+      for (const { partitionIndex: partition, errorCode, count } of counts) {
+        const name = partitionName({ topic, partition });
+        if (errorCode === ErrorCode.NONE) found.set(name, count);
+        else failed.set(errorCode, name);
+      }
+    }
+    for (const [errorCode, name] of failed)
+      failures.push(errorOf({ errorCode }, `DescribeDelayedMessages for ${name}`));
+  };
+  await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
+  // A partition without a count may have a new leader, even if Apache Kafka led it before.
+  for (const each of partitions) if (!found.has(partitionName(each))) cluster.forgetLeader(each.topic, each.partition);
+  return { found, failure: worstOf(failures) };
 }
 
 /**
@@ -56,13 +93,7 @@ export async function scheduledCount(cluster: Cluster, topics: readonly string[]
         partitions.map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
       )
       .filter((each) => !counts.has(partitionName(each)));
-    const { found, failure } = await listOffsetsOnce(
-      cluster,
-      left,
-      SCHEDULED_COUNT_TIMESTAMP,
-      undefined,
-      'UNSUPPORTED_VERSION',
-    );
+    const { found, failure } = await scheduledCountsOnce(cluster, left);
     for (const [name, count] of found) counts.set(name, count);
     if (failure !== undefined) throw failure;
   });

@@ -1,5 +1,6 @@
 /** The kinds of faults and the requests that they affect. */
 import { ErrorCode, type ErrorName } from '../../../protocol/errors.ts';
+import { isSamsaApi } from '../../../protocol/samsa/schema/define.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { brokerHandlers } from '../../broker/handlers/table.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
@@ -113,7 +114,7 @@ export function check(fault: Fault): void {
     );
   }
   const { api } = fault;
-  const apis = brokerHandlers.map(({ request }) => apiName(request.name));
+  const apis = brokerHandlers.filter(({ request }) => !isSamsaApi(request)).map(({ request }) => apiName(request.name));
   if (api !== undefined && !apis.includes(api)) {
     const known = apis.sort();
     throw new TypeError(

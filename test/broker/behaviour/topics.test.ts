@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 import { brokerHandlers } from '../../../src/broker/handlers/table.ts';
 import { NEW_CLUSTER_VERSION } from '../../../src/broker/metadata/releases.ts';
 import * as api from '../../support/apis.ts';
@@ -244,6 +245,7 @@ describe('ApiVersions', () => {
       'EnvelopeRequest',
       'GetTelemetrySubscriptionsRequest',
       'PushTelemetryRequest',
+      ...samsaApis.map(({ request }) => request.name),
     ]);
     expect(apiKeys.find(({ apiKey }) => apiKey === 0)).toMatchObject({ minVersion: 0, maxVersion: 13 });
     expect(apiKeys.find(({ apiKey }) => apiKey === 22)).toMatchObject({ minVersion: 0, maxVersion: 5 });

@@ -336,6 +336,13 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   92: () => ['altered', ''].map((groupId) => ({ groupId, topics: [{ topicName: 'orders' }] })),
   93: () => [{ groupId: 'streams', memberId: 'a' }],
   94: () => [{ controllerId: 77 }, { controllerId: 1 }],
+  29000: () => [{ reports: ['version', 'limits', 'unknown'] }],
+  29001: () => [{ topic: 'orders' }, { topic: 'missing' }],
+  29002: () => [{ topics: ['orders', 'missing'].map((name) => ({ name, partitionIndexes: [0] })) }],
+  29003: () => [{}],
+  29004: () => [{}],
+  29005: () => [{}, { topic: 'orders', after: 0 }],
+  29006: () => [{ topics: ['orders', 'missing'], clientIds: ['a'] }],
 };
 
 /** Returns a copy of `body` with only the fields that exist in `version`. */

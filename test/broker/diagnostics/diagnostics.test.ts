@@ -3,16 +3,13 @@ import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import {
-  type ConnectedClient,
-  type DiagnosticsQuery,
-  decodeDiagnostics,
-  diagnosticsKey,
-  type TracePage,
-} from '../../../protocol/samsa/diagnostics.ts';
+import type { TraceFilter } from '../../../protocol/samsa/diagnostics.ts';
+import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
+import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
+import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
+import { READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
 import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
 import { SHARE_FETCH } from '../../../protocol/schema/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
@@ -32,13 +29,12 @@ async function start(settings: Record<string, string> = {}) {
   return { ...started, clock, lines, admin, client: await started.connect() };
 }
 
-/** Resolves to the result, or to the name of the error. */
-async function ask<Result>(client: RawClient, query: DiagnosticsQuery): Promise<Result> {
-  const resources = [
-    { resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: [diagnosticsKey(query)] },
-  ];
-  const [result] = (await client.request(apis.describeConfigs, 4, { resources })).results;
-  return Object(result!.errorCode === 0 ? decodeDiagnostics(result!.configs) : errorName(result!.errorCode)).valueOf();
+const findingsFor = async (client: RawClient) => (await client.request(DESCRIBE_FINDINGS, 0, {})).findings;
+const clientsFor = async (client: RawClient) => (await client.request(DESCRIBE_CLIENTS, 0, {})).clients;
+
+async function readTrace(client: RawClient, filter: TraceFilter = {}) {
+  const page = await client.request(READ_TRACE, 0, filter);
+  return { ...page, requests: page.requests.map(tracedFromWire) };
 }
 
 function produce(client: RawClient, name: string, value: string, clientId = 'shop') {
@@ -81,7 +77,7 @@ test('a broker whose clock is behind reports both times, and names the clock', a
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   });
   const times = `clock shows ${new Date(nowMs).toISOString()}, and the record's timestamp is ${new Date(timestamp).toISOString()}`;
-  expect(await ask(client, { report: 'findings' })).toMatchObject([
+  expect(await findingsFor(client)).toMatchObject([
     { text: expect.stringContaining(times), advice: expect.stringContaining('Correct the clock') },
   ]);
 });
@@ -100,33 +96,33 @@ test('findings, clients and traces respect ACLs', async () => {
   await acl(AclPermission.ALLOW, AclOperation.WRITE, ResourceType.TOPIC, '*');
   for (const topic of ['orders', 'salaries']) await produce(client, topic, 'small');
   for (const topic of ['orders', 'salaries']) await produce(client, topic, 'x'.repeat(300));
-  expect(await ask(client, { report: 'findings' })).toHaveLength(2);
+  expect(await findingsFor(client)).toHaveLength(2);
   await acl(AclPermission.DENY, AclOperation.ALL, ResourceType.TOPIC, 'salaries');
   await clock.advance(1000);
-  expect(await ask(client, { report: 'findings' })).toMatchObject([{ code: 'record-rejected', topic: 'orders' }]);
+  expect(await findingsFor(client)).toMatchObject([{ code: 'record-rejected', topic: 'orders' }]);
 
-  expect(await ask(client, { report: 'clients' })).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  expect(errorName((await client.request(DESCRIBE_CLIENTS, 0, {})).errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
   await acl(AclPermission.ALLOW, AclOperation.DESCRIBE, ResourceType.CLUSTER, 'kafka-cluster');
   await acl(AclPermission.ALLOW, AclOperation.DESCRIBE_CONFIGS, ResourceType.CLUSTER, 'kafka-cluster');
-  expect(await ask(client, { report: 'clients' })).toContainEqual(
+  expect(await clientsFor(client)).toContainEqual(
     expect.objectContaining({
       clientId: 'shop',
       produces: ['orders'],
       errors: [expect.objectContaining({ count: 2 })],
     }),
   );
-  expect(await ask(client, { report: 'trace' })).toBe('CLUSTER_AUTHORIZATION_FAILED');
-  expect(await ask(client, { report: 'evidence', topics: ['salaries'], clientIds: [] })).toBe(
+  expect(errorName((await readTrace(client)).errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  expect(errorName((await client.request(READ_EVIDENCE, 0, { topics: ['salaries'] })).errorCode)).toBe(
     'CLUSTER_AUTHORIZATION_FAILED',
   );
   await acl(AclPermission.ALLOW, AclOperation.ALTER, ResourceType.CLUSTER, 'kafka-cluster');
-  expect(await ask(client, { report: 'trace' })).toMatchObject({ requests: [] });
+  expect(await readTrace(client)).toMatchObject({ errorCode: ErrorCode.NONE, requests: [] });
 });
 
 describe('a trace', () => {
   test('contains neither record contents nor credentials', async () => {
     const { client } = await start();
-    const { next: after } = await ask<TracePage>(client, { report: 'trace' });
+    const { next: after } = await readTrace(client);
     const secret = 'hunter2-hunter2';
     await produce(client, 'orders', secret);
     await client.request(apis.fetch, 12, { topics: [{ topic: 'orders', partitions: [{ partitionMaxBytes: 1000 }] }] });
@@ -136,7 +132,7 @@ describe('a trace', () => {
       resources: [{ resourceType: 4, resourceName: '1', configs }],
     });
     await client.request(apis.createTopics, 7, { topics: [{ name: 't', configs }] });
-    const { requests } = await ask<TracePage>(client, { report: 'trace', after });
+    const { requests } = await readTrace(client, { after });
     expect(requests.map(({ api, request }) => `${api} ${request !== null}`)).toEqual([
       ...['Produce true', 'Fetch true'],
       ...['SaslAuthenticate false', 'IncrementalAlterConfigs false', 'CreateTopics false'],
@@ -147,14 +143,12 @@ describe('a trace', () => {
 
   test("counts the console's lookups as idle, but not an application's", async () => {
     const { client, admin } = await start();
-    const { next: after } = await ask<TracePage>(client, { report: 'trace' });
+    const { next: after } = await readTrace(client);
     await admin.request(apis.metadata, 12, { topics: [{ name: 'orders' }] });
     await admin.request(DESCRIBE_GROUPS, 5, { groups: ['g'] });
     await client.request(apis.metadata, 12, { topics: [] });
     const traced = async (skipsIdle: boolean) =>
-      (await ask<TracePage>(client, { report: 'trace', after, skipsIdle })).requests.map(
-        (each) => each.client.clientId,
-      );
+      (await readTrace(client, { after, skipsIdle })).requests.map((each) => each.client.clientId);
     expect(await traced(false)).toHaveLength(3);
     expect(await traced(true)).toEqual(['raw']);
   });
@@ -162,12 +156,10 @@ describe('a trace', () => {
   test('records only while it is being read', async () => {
     const { client, clock } = await start();
     await produce(client, 'orders', 'before');
-    await ask(client, { report: 'trace' });
+    await readTrace(client);
     await produce(client, 'orders', 'during');
     const offsets = async () =>
-      (await ask<TracePage>(client, { report: 'trace', after: 0 })).requests.map(
-        ({ partitions }) => partitions[0]?.offset,
-      );
+      (await readTrace(client, { after: 0 })).requests.map(({ partitions }) => partitions[0]?.offset);
     expect(await offsets()).toEqual([1]);
     await clock.advance(10_000);
     await produce(client, 'orders', 'after');
@@ -234,8 +226,7 @@ test('a client that invents a new ID for each request cannot grow the client tab
   );
   expect(broker.diagnostics.clients().length).toBeLessThan(510);
   expect(await broker.diagnostics.findings()).toHaveLength(50);
-  // The list is far longer than one config value can be.
-  expect((await ask<object[]>(client, { report: 'clients' })).length).toBeGreaterThan(499);
+  expect((await clientsFor(client)).length).toBeGreaterThan(499);
 });
 
 describe('a member whose connection has closed', () => {
@@ -476,7 +467,7 @@ test('the connection of a cancellable in-process request is forgotten when the r
   const { admin, client } = await start();
   const { signal } = new AbortController();
   for (let count = 0; count < 50; count++) await admin.request(apis.metadata, 12, { topics: [] }, signal);
-  const clients = await ask<ConnectedClient[]>(client, { report: 'clients' });
+  const clients = await clientsFor(client);
   expect(clients.filter(({ principal }) => principal === 'User:admin')).toMatchObject([{ connections: 1 }]);
 });
 

@@ -1,6 +1,7 @@
 /** Checks that the API tables built from the request handlers match Apache Kafka's list of APIs (`ApiKeys`). */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { isSamsaApi } from '../../../protocol/samsa/schema/define.ts';
 import { servedApis } from '../../../src/broker/dispatch/dispatcher.ts';
 import { brokerHandlers, controllerHandlers, isForwardable } from '../../../src/broker/handlers/table.ts';
 
@@ -23,7 +24,11 @@ function golden<T>(file: string): readonly T[] {
 }
 
 const apis = golden<KafkaApi>('apis.json');
-const served = { broker: servedApis(brokerHandlers), controller: servedApis(controllerHandlers) };
+// `behaviour/samsa-apis.test.ts` covers Samsa's own APIs.
+const served = {
+  broker: servedApis(brokerHandlers).filter((api) => !isSamsaApi(api)),
+  controller: servedApis(controllerHandlers),
+};
 const servedKeys = new Set([...served.broker, ...served.controller].map(({ apiKey }) => apiKey));
 const servedByUs = apis.filter(({ apiKey }) => servedKeys.has(apiKey));
 

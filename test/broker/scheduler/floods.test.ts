@@ -3,7 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
-import { SCHEDULED_COUNT_TIMESTAMP, SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
+import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
@@ -126,11 +127,10 @@ test('a compressed batch is charged for its delayed records until they are store
 
 test("a count waits in its client's queue", async () => {
   const client = await (await start()).connect();
-  const partitions = [{ partitionIndex: 0, timestamp: BigInt(SCHEDULED_COUNT_TIMESTAMP) }];
-  const request = { replicaId: -1, topics: [{ name: 'jobs', partitions }] };
-  const count = async () => (await client.request(api.listOffsets, 7, request)).topics[0]!.partitions[0];
+  const request = { topics: [{ name: 'jobs', partitionIndexes: [0] }] };
+  const count = async () => (await client.request(DESCRIBE_DELAYED_MESSAGES, 0, request)).topics[0]!.partitions[0];
   const queued = vi.spyOn(RequestQueue.prototype, 'inOrder');
-  expect(await count()).toMatchObject({ errorCode: ErrorCode.NONE, offset: 1 });
+  expect(await count()).toMatchObject({ errorCode: ErrorCode.NONE, count: 1 });
   expect(queued.mock.calls.map(([{ owner }]) => owner)).toEqual([expect.stringContaining('127.0.0.1')]);
 });
 

@@ -1,6 +1,7 @@
 /** Fuzzes every API and version that a broker serves. Each fuzzing round uses its own topics, group and producer. */
 import { errorName } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
+import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
 import { framed } from '../../broker/network/framed.ts';
@@ -16,7 +17,7 @@ import type { BrokerProcess } from './broker-process.ts';
 
 const FRAMES_A_ROUND = 800;
 const byKey = new Map<number, { request: Message; response: Message }>(
-  apis.map((each) => [each.request.apiKey!, each]),
+  [...apis, ...samsaApis].map((each) => [each.request.apiKey!, each]),
 );
 /** The API keys that brokers serve. Controller APIs are covered by `nodes.fuzz.test.ts`. */
 const KEYS = [...byKey].filter(([, { request }]) => request.listeners?.includes('broker')).map(([key]) => key);

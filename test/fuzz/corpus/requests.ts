@@ -21,6 +21,8 @@ export const THEMES = {
   streams: [88, 88, 88, 88, 88, 89, 93, 8, 9],
   transaction: [22, 24, 24, 25, 0, 0, 0, 28, 26, 27, 1, 9, 61, 65, 66],
   admin: [19, 20, 29, 30, 31, 32, 33, 34, 35, 37, 38, 39, 40, 41, 43, 44, 45, 48, 49, 50, 51, 71, 72],
+  // Samsa's own APIs report on the requests around them.
+  samsa: [29000, 29001, 29002, 29003, 29004, 29005, 29006, 0, 0, 1, 1, 8, 68],
 } as const;
 
 /**
@@ -163,6 +165,10 @@ export function fittingOfApi(key: number, { name, learnt }: Scene, isFirst: bool
     76: { ...share, subscribedTopicNames: [[name, `${name}-b`]] },
     78: session,
     79: session,
+    29000: {
+      reports: ['version', 'limits', 'dataSafety', 'partitions', 'losses', 'tier', 'mirrors', 'history', 'throttled'],
+    },
+    29005: { clientId: [null], topic: [null], groupId: [null], api: [null, 'Produce'], after: [-1, 0] },
   };
   if ([88, 89, 93].includes(key)) return streams;
   return byKey[key] ?? (key >= 76 && key <= 92 ? share : {});

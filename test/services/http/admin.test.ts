@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
+import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import * as api from '../../support/apis.ts';
 import { ALICE, allowAlice, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
@@ -249,16 +250,11 @@ describe('with authentication and ACLs', () => {
   });
 });
 
-test('a broker returns its metrics history only if a DescribeConfigs request explicitly asks for it', async () => {
+test('a broker returns its metrics history only if the request asks for it', async () => {
   const client = await (await startHttp()).connect();
-  const describe = async (configurationKeys: string[] | null) => {
-    const resources = [{ resourceType: 4, resourceName: '1', configurationKeys }];
-    const { results } = await client.request(api.describeConfigs, 4, { resources });
-    return results[0]!.configs.filter(({ name }) => name.startsWith('samsa.report'));
-  };
-  expect(await describe(null)).toEqual([]);
-  const [report] = await describe(['samsa.report.history']);
-  expect(JSON.parse(report!.value!)).toMatchObject({ intervalMs: 10_000 });
+  const history = async (reports: string[]) => (await client.request(DESCRIBE_BROKER_STATUS, 0, { reports })).history;
+  expect(await history(['version'])).toBeNull();
+  expect(await history(['history'])).toMatchObject({ intervalMs: 10_000 });
 });
 
 test('internal topics cannot be deleted, emptied or given more partitions', async () => {

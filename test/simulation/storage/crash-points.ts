@@ -5,8 +5,8 @@
  */
 import { basename, dirname } from 'node:path/posix';
 import { crc32 } from 'node:zlib';
-import { ACCEPT_LOSS, NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
-import { ALTER_REPLICA_LOG_DIRS } from '../../../protocol/schema/34-alter-replica-log-dirs.ts';
+import { NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
+import { ACCEPT_LOSS } from '../../../protocol/samsa/schema/accept-loss.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
@@ -444,8 +444,7 @@ async function removeLog(seed: number, state: State, directory: string): Promise
 }
 
 async function acceptLoss(bench: Bench, { topic, partition }: TopicPartition): Promise<void> {
-  const dirs = [{ path: ACCEPT_LOSS, topics: [{ name: topic, partitions: [partition] }] }];
-  const accepted = bench.client.any().then((link) => link.send(ALTER_REPLICA_LOG_DIRS, { dirs }));
+  const accepted = bench.client.any().then((link) => link.send(ACCEPT_LOSS, { topic, partition }));
   await bench.perform('the loss is accepted', accepted);
 }
 

@@ -68,6 +68,17 @@ export function isAllowed(
   return decision.isAllowed;
 }
 
+/** Like `isAllowed`, but not for the audit log: omitting something from a list is not a denial. */
+export function wouldAllow(
+  authorizer: Authorizer | null,
+  { principal, clientHost }: RequestContext,
+  operation: number,
+  type: number,
+  name: string,
+): boolean {
+  return authorizer?.decide({ principal, host: clientHost.slice(1) }, operation, type, name).isAllowed ?? true;
+}
+
 export function mayDoToTopic(broker: Guarded, context: RequestContext, operation: number, topic: string): boolean {
   return isAllowed(broker, context, operation, ResourceType.TOPIC, topic);
 }

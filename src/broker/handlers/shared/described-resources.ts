@@ -20,7 +20,7 @@ type Result = NonNullable<Encodable<typeof describeConfigsResponse>['results']>[
 /** Returns one result per distinct resource. `describe` throws if the client is not authorized. */
 export async function describeResources(
   request: Request,
-  describe: (resourceType: number, resourceName: string, keys: readonly string[]) => readonly ConfigEntry[],
+  describe: (resourceType: number, resourceName: string) => readonly ConfigEntry[],
   slices: Slices,
 ): Promise<Result[]> {
   const responded = new Set<string>();
@@ -40,7 +40,7 @@ export async function describeResources(
           `the response would exceed the limit of ${MAX_CONFIGS} configs; describe fewer resources in a request`,
         );
       }
-      const entries = describe(resourceType, resourceName, configurationKeys ?? []);
+      const entries = describe(resourceType, resourceName);
       let configs = getOrInsert(known, entries, () =>
         entries.map((entry) => ({
           ...entry,

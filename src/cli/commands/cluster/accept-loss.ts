@@ -1,6 +1,6 @@
 /** `samsa cluster accept-loss`: gives up the records that brokers report as lost, so that their partitions work again. */
-import { ACCEPT_LOSS, NO_PARTITION } from '../../../../protocol/samsa/broker-reports.ts';
-import { ALTER_REPLICA_LOG_DIRS } from '../../../../protocol/schema/34-alter-replica-log-dirs.ts';
+import { NO_PARTITION } from '../../../../protocol/samsa/broker-reports.ts';
+import { ACCEPT_LOSS } from '../../../../protocol/samsa/schema/accept-loss.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { matchPartitions } from '../../../admin/topic-patterns.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
@@ -37,9 +37,8 @@ export async function acceptLoss(
     stderr.write(WARNING);
     if (!yes && !(await isConfirmed(session, what))) return ExitCode.FAILED;
     for (const loss of losses) {
-      const dirs = [{ path: ACCEPT_LOSS, topics: [{ name: loss.topic, partitions: [loss.partition] }] }];
-      const { results } = await (await cluster.broker(loss.broker)).send(ALTER_REPLICA_LOG_DIRS, { dirs });
-      throwIfFailed(results[0]!.partitions[0]!, `${partitionName(loss)} on broker ${loss.broker}`);
+      const response = await (await cluster.broker(loss.broker)).send(ACCEPT_LOSS, loss);
+      throwIfFailed(response, `${partitionName(loss)} on broker ${loss.broker}`);
     }
   }
   output.json({ losses, changed: !dryRun });

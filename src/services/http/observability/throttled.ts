@@ -2,10 +2,7 @@ import type { QuotaUsage } from '../../../broker/node/facade.ts';
 import type { throttledClient } from '../open-api/cluster.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 
-/**
- * Limits on the number of clients and the length of their names, which keep the throttling report within its maximum
- * size of 32,767 bytes.
- */
+/** The console polls this report, and clients can invent any number of long IDs. */
 const MAX_CLIENTS = 30;
 const MAX_NAME_CHARS = 64;
 

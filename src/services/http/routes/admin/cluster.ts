@@ -6,15 +6,7 @@ import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
 import { fromBrokers, readReport } from '../../../../client/samsa/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
-import { Schemas } from '../../json/schemas.ts';
-import { history as historySchema } from '../../open-api/broker.ts';
-import {
-  clusterHistory,
-  cluster as clusterSchema,
-  mirrorList,
-  throttledClient,
-  throttledList,
-} from '../../open-api/cluster.ts';
+import { clusterHistory, cluster as clusterSchema, mirrorList, throttledList } from '../../open-api/cluster.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
@@ -47,7 +39,6 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     },
   );
 
-  const readHistory = new Schemas().reader(historySchema, 'the history');
   app.get(
     '/cluster/history',
     documented({
@@ -61,7 +52,7 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
       context.checkClusterAccess(request, 'DESCRIBE');
       const { cluster } = context.clientOf(request);
       const reports = await fromBrokers(cluster, TIMEOUT, async (id) =>
-        id === context.config.nodeId ? history.columns() : readHistory(await readReport(cluster, id, 'history')),
+        id === context.config.nodeId ? history.columns() : readReport(cluster, id, 'history'),
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
     },
@@ -90,16 +81,11 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     }),
     async (request): Promise<FromSchema<typeof throttledList>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
-      const isReport = request.compileValidationSchema(throttledReport);
       const { cluster } = context.clientOf(request);
       const reports = await fromBrokers(cluster, TIMEOUT, (id) => readReport(cluster, id, 'throttled'));
-      const clientsOf = (report: unknown): FromSchema<typeof throttledClient>[] =>
-        Array.isArray(report) && isReport(report) ? report : [];
       return {
-        clients: reports.flatMap(({ id, report }) => clientsOf(report).map((each) => ({ ...each, broker: id }))),
+        clients: reports.flatMap(({ id, report }) => (report ?? []).map((each) => ({ ...each, broker: id }))),
       };
     },
   );
 }
-
-const throttledReport = { type: 'array', items: throttledClient };

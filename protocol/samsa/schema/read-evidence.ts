@@ -1,0 +1,66 @@
+import { array, bool, float64, int32, int64, string, struct } from '../../schema/table.ts';
+import type { LibraryFamily } from '../diagnostics.ts';
+import { NULLABLE, oneOf, samsaApi } from './define.ts';
+
+const client = struct('0+', {
+  clientId: string('0+'),
+  host: string('0+'),
+  library: string('0+', NULLABLE),
+  family: oneOf<LibraryFamily>('0+'),
+});
+
+const rewind = { offset: int64('0+'), count: int64('0+'), atMs: float64('0+'), intervalMs: float64('0+') };
+const outOfRange = { offset: int64('0+'), logStartOffset: int64('0+'), wasReading: bool('0+'), atMs: float64('0+') };
+const producer = { client, transactionalId: string('0+'), isConnected: bool('0+') };
+
+/**
+ * Asks another broker what it knows about some topics and clients (ADR 0135). `broker/diagnostics/evidence.ts` documents
+ * the fields. Times are on the responding broker's monotonic clock.
+ */
+export const READ_EVIDENCE = samsaApi({
+  name: 'ReadEvidence',
+  versions: '0',
+  request: {
+    topics: array('0+', 'string', { entityType: 'topicName' }),
+    clientIds: array('0+', 'string'),
+  },
+  response: {
+    nowMs: float64('0+'),
+    partitions: array('0+', {
+      topic: string('0+'),
+      partition: int32('0+'),
+      logStartOffset: int64('0+'),
+      lastStableOffset: int64('0+'),
+      highWatermark: int64('0+'),
+      logEndOffset: int64('0+'),
+      isTransactional: bool('0+'),
+      transaction: struct('0+', { sinceMs: float64('0+'), producer: struct('0+', producer, NULLABLE) }, NULLABLE),
+      reads: array('0+', {
+        client,
+        firstOffset: int64('0+'),
+        firstMs: float64('0+'),
+        skipped: int64('0+'),
+        offset: int64('0+'),
+        furthestOffset: int64('0+'),
+        isReadCommitted: bool('0+'),
+        deliveredOffset: int64('0+'),
+        firstDeliveryMs: float64('0+'),
+        fetchedMs: float64('0+'),
+        offers: array('0+', { endOffset: int64('0+'), atMs: float64('0+') }),
+        rewind: struct('0+', rewind, NULLABLE),
+        outOfRange: struct('0+', outOfRange, NULLABLE),
+        closedMs: float64('0+'),
+      }),
+    }),
+    keys: array('0+', {
+      client,
+      topic: string('0+'),
+      partitionCount: int32('0+'),
+      partitioners: array('0+', { name: oneOf<'murmur2' | 'crc32'>('0+') }),
+      isSpreading: bool('0+'),
+      keys: array('0+', { hash: int64('0+'), partition: int32('0+'), offset: int64('0+') }),
+      atMs: float64('0+'),
+    }),
+    clientIds: array('0+', 'string'),
+  },
+});

@@ -1,0 +1,8 @@
+// Written by scripts/indexes.mjs from the names of the files.
+export * from './accept-loss.ts';
+export * from './describe-broker-status.ts';
+export * from './describe-clients.ts';
+export * from './describe-delayed-messages.ts';
+export * from './describe-findings.ts';
+export * from './read-evidence.ts';
+export * from './read-trace.ts';

@@ -1,0 +1,16 @@
+/** ReadEvidence: reports to a group's coordinator what this broker has seen as a partition leader (ADR 0135). */
+
+import { READ_EVIDENCE } from '../../../../protocol/samsa/schema/read-evidence.ts';
+import { handler } from '../handler.ts';
+import { diagnosticsOf, SAMSA_HANDLER } from './samsa-handler.ts';
+
+export const readEvidence = handler({
+  ...SAMSA_HANDLER,
+  api: READ_EVIDENCE,
+  access: { cluster: 'CLUSTER_ACTION' },
+
+  async handle({ topics, clientIds }, context, broker) {
+    if (!(await context.responseTurn())) return null;
+    return diagnosticsOf(broker).evidence(topics, clientIds);
+  },
+});
