@@ -16,10 +16,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { startSamsa } from '../compat-tests/support/broker.mjs';
-import { freePort } from '../compat-tests/support/ports.mjs';
-import { until } from '../compat-tests/support/scenarios.mjs';
-import { folder, npmInstall } from '../compat-tests/support/tools.mjs';
+import { startSamsa } from '../compat-tests/harness/broker.mjs';
+import { freePort } from '../compat-tests/harness/ports.mjs';
+import { until } from '../compat-tests/harness/scenarios.mjs';
+import { folder, npmInstall } from '../compat-tests/harness/tools.mjs';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
 import { cpuSeconds, residentMb } from './support/proc.mjs';
 
@@ -75,8 +75,8 @@ const SYSTEMS = {
   },
 
   async bullmq({ appendfsync }) {
-    npmInstall('bullmq');
-    const { Queue, Worker } = createRequire(folder('bullmq', 'package.json'))('bullmq');
+    npmInstall('../bench/bullmq');
+    const { Queue, Worker } = createRequire(folder('../bench/bullmq', 'package.json'))('bullmq');
     const connection = { host: '127.0.0.1', port: await freePort() };
     const dir = mkdtempSync(join(options.folder, 'samsa-bench-redis-'));
     // Disable snapshots and log rewrites, so that Redis does not fork during a measurement.

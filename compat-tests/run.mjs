@@ -14,10 +14,10 @@ import { createInterface } from 'node:readline';
 import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
 import { parsed, suites } from './suites.mjs';
-import { respondsToApiVersions, startSamsa } from './support/broker.mjs';
-import { lockedByOneAtATime } from './support/directory-lock.mjs';
-import { startAndStopByNpm } from './support/npm-start.mjs';
-import { folder, newestLtsNode } from './support/tools.mjs';
+import { respondsToApiVersions, startSamsa } from './harness/broker.mjs';
+import { lockedByOneAtATime } from './comparison/data-directory/lock.mjs';
+import { startAndStopByNpm } from './packaging/npm-start.mjs';
+import { folder, newestLtsNode } from './harness/tools.mjs';
 
 /**
  * The two Go clients are listed first and last so that they are not built at the same time. sarama can then reuse the
@@ -122,7 +122,7 @@ process.exitCode = failures.length === 0 && passed > 0 ? 0 : 1;
  */
 async function install(name) {
   const { default: suite } = await import(`./${name}/suite.mjs`);
-  const { stdout } = await promisify(execFile)(process.execPath, [folder('support', 'install.mjs'), name]);
+  const { stdout } = await promisify(execFile)(process.execPath, [folder('harness', 'install.mjs'), name]);
   installed.set(name, { ...suite, command: JSON.parse(stdout) });
 }
 
@@ -150,8 +150,8 @@ async function runPrograms(name, { tier, programs, args: full = '', short = full
 
 /** Runs the kafkajs scenarios over mutual TLS. */
 async function overTls() {
-  const { default: kafkajs } = await import('./kafkajs/suite.mjs');
-  const { tlsListener } = await import('./support/tls.mjs');
+  const { default: kafkajs } = await import('./clients/kafkajs/suite.mjs');
+  const { tlsListener } = await import('./harness/tls.mjs');
   const { address, how, environment, remove } = await tlsListener();
   await withBroker(
     'tls',
@@ -164,7 +164,7 @@ async function overTls() {
 /** Runs the broker on the latest Node LTS, and kafkajs on the current Node. */
 async function smokeOnNewestLts() {
   await scenario('node-lts: the latest Node LTS release installs successfully', async () => newestLtsNode());
-  const { default: kafkajs } = await import('./kafkajs/suite.mjs');
+  const { default: kafkajs } = await import('./clients/kafkajs/suite.mjs');
   await withBroker('node-lts', (address) => runClient('node-lts', kafkajs.install(), ['suite', address]), {
     node: newestLtsNode(),
   });

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { nodeOfPackage } from '../compat-tests/support/tools.mjs';
+import { nodeOfPackage } from '../compat-tests/harness/tools.mjs';
 import { root } from './bootstrap.mjs';
 
 /** Small test files, each covering a part of Node that has changed or may change between versions. */
@@ -34,5 +34,5 @@ const tests = [
 ];
 
 const args = [join(root, 'scripts', 'test.mjs'), ...tests];
-const { status } = spawnSync(nodeOfPackage('node-newest'), args, { cwd: root, stdio: 'inherit' });
+const { status } = spawnSync(nodeOfPackage('harness/node/newest'), args, { cwd: root, stdio: 'inherit' });
 process.exitCode = status ?? 1;

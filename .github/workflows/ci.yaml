@@ -44,6 +44,6 @@ jobs:
       - run: npm test
       - name: Run a broker on the real disk
         if: ${{ !cancelled() }}
-        run: node compat-tests/platforms/on-disk.mjs
+        run: node compat-tests/packaging/platforms/on-disk.mjs
   audit:
     uses: ./.github/workflows/audit.yaml

@@ -51,7 +51,7 @@ jobs:
         run: node scripts/release/try.mjs release/${{ matrix.file }}
       - name: Test the wheel
         run: |
-          python -m pip install release/*.whl -r compat-tests/python/requirements.txt -r compat-tests/librdkafka/requirements.txt
+          python -m pip install release/*.whl -r compat-tests/packaging/python/requirements.txt -r compat-tests/clients/librdkafka/requirements.txt
           python -m pytest -o samsa_timeout=120 integrations/python/tests/test_broker.py integrations/python/tests/test_plugin.py
       - uses: actions/upload-artifact@v4
         with: { name: '${{ matrix.file }}', path: release/samsa* }

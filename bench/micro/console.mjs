@@ -2,13 +2,13 @@
  * Measures how long the console takes to become interactive on a broker with 200 topics, one of which holds 1,000,000
  * records.
  */
-import { browser } from '../../compat-tests/console/browser.mjs';
-import { startSamsaWithHttp } from '../../compat-tests/support/http-broker.mjs';
+import { browser } from '../../compat-tests/features/console/browser.mjs';
+import { startSamsaWithHttp } from '../../compat-tests/harness/http-broker.mjs';
 
 const attempts = 8;
 
 // This module needs the build, which `browser.mjs` has made.
-const { fill, largeTopic } = await import('../../compat-tests/console/data.mjs');
+const { fill, largeTopic } = await import('../../compat-tests/features/console/data.mjs');
 const broker = await startSamsaWithHttp();
 await fill(broker);
 const link = `a[href="#/topics/${largeTopic}"]`;

@@ -1,8 +1,8 @@
 /** Measures HTTP produce throughput in batches, the latency of single records, and their effect on the Kafka protocol. */
 import assert from 'node:assert/strict';
 import autocannon from 'autocannon';
-import { paced } from '../../compat-tests/http/paced.mjs';
-import { startSamsaWithHttp } from '../../compat-tests/support/http-broker.mjs';
+import { paced } from '../../compat-tests/features/http/paced.mjs';
+import { startSamsaWithHttp } from '../../compat-tests/harness/http-broker.mjs';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { median } from './internals.mjs';
 
@@ -16,7 +16,7 @@ const latencyRounds = 3;
 
 ensureInstalled();
 await ensureBuilt();
-const { Raw } = await import('../../compat-tests/support/raw.mjs');
+const { Raw } = await import('../../compat-tests/harness/raw.mjs');
 const { buildBatch } = await import('../../dist/protocol/index.js');
 
 const broker = await startSamsaWithHttp();

@@ -1,8 +1,8 @@
 /** The flooding client ignores its throttle times. The flood without a quota shows what the quota prevents. */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
-import { framed } from '../../compat-tests/fairness/load.mjs';
-import { Raw } from '../../compat-tests/support/raw.mjs';
+import { framed } from '../../compat-tests/load/fairness/load.mjs';
+import { Raw } from '../../compat-tests/harness/raw.mjs';
 import { buildBatch } from '../../dist/protocol/index.js';
 import { sleep } from '../support/sleep.mjs';
 

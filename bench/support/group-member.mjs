@@ -1,5 +1,5 @@
 /** A classic group protocol consumer, with one connection to the coordinator and one for fetching. */
-import { Raw } from '../../compat-tests/support/raw.mjs';
+import { Raw } from '../../compat-tests/harness/raw.mjs';
 import { Reader, Writer } from '../../dist/protocol/index.js';
 import { FetchConnection } from './fetch-connection.mjs';
 import { sleep } from './sleep.mjs';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import { dirname } from 'node:path';
-import { kafkaRelease } from '../../compat-tests/support/tools.mjs';
+import { kafkaRelease } from '../../compat-tests/harness/tools.mjs';
 import { root } from '../../scripts/bootstrap.mjs';
 
 export function readResults(file) {

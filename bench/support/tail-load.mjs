@@ -5,7 +5,7 @@
  */
 import { checksumOf, FetchConnection, verifyBatch } from './fetch-connection.mjs';
 import { batchOf } from './frames.mjs';
-import { Histogram } from './histogram.mjs';
+import { Histogram } from '../../compat-tests/harness/histogram.mjs';
 import { serveLoad } from './load-process.mjs';
 import { ProduceConnection } from './produce-connection.mjs';
 

@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { runTool, tool } from '../java/tools.mjs';
-import { startSamsa } from '../support/broker.mjs';
-import { freePort } from '../support/ports.mjs';
+import { runTool, tool } from '../clients/java/tools.mjs';
+import { startSamsa } from '../harness/broker.mjs';
+import { freePort } from '../harness/ports.mjs';
 
 const limitMs = 60_000;
 

@@ -12,11 +12,11 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { step, until } from '../support/scenarios.mjs';
-import { clusterClassPath } from '../support/tools.mjs';
-import { startToolbox } from '../tools/toolbox.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { step, until } from '../harness/scenarios.mjs';
+import { clusterClassPath } from '../harness/tools.mjs';
+import { startToolbox } from '../comparison/tools/toolbox.mjs';
 
 const { values: options } = parseArgs({
   options: { kinds: { type: 'string', default: 'samsa,kafka' }, short: { type: 'boolean', default: false } },

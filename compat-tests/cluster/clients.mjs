@@ -12,18 +12,18 @@
  */
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { step } from '../support/scenarios.mjs';
-import { startService } from '../support/service.mjs';
-import { clusterClassPath, folder, goBuild, npmInstall, pythonWith } from '../support/tools.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { step } from '../harness/scenarios.mjs';
+import { startService } from '../harness/service.mjs';
+import { clusterClassPath, folder, goBuild, npmInstall, pythonWith } from '../harness/tools.mjs';
 
 const programs = {
-  librdkafka: () => [pythonWith('librdkafka'), folder('librdkafka', 'failover.py')],
-  'franz-go': () => [goBuild('franz-go'), 'failover'],
+  librdkafka: () => [pythonWith('clients/librdkafka'), folder('clients/librdkafka', 'failover.py')],
+  'franz-go': () => [goBuild('clients/franz-go'), 'failover'],
   kafkajs: () => {
-    npmInstall('kafkajs');
-    return [process.execPath, folder('kafkajs', 'failover.mjs')];
+    npmInstall('clients/kafkajs');
+    return [process.execPath, folder('clients/kafkajs', 'failover.mjs')];
   },
 };
 const { values: options } = parseArgs({

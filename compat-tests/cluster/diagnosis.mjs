@@ -1,6 +1,6 @@
 /** Collects each broker's view of its partitions after a test failure. */
 import { buildBatch } from '../../dist/protocol/index.js';
-import { Raw } from '../support/raw.mjs';
+import { Raw } from '../harness/raw.mjs';
 
 const responseTimeoutMs = 2000;
 

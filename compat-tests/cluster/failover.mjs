@@ -13,11 +13,11 @@ import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { hasNamespaces, namespaces } from '../support/namespaces.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { HANG_MS, STALL_MS } from '../support/scenarios.mjs';
-import { clusterClassPath } from '../support/tools.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { hasNamespaces, namespaces } from '../harness/namespaces.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { HANG_MS, STALL_MS } from '../harness/scenarios.mjs';
+import { clusterClassPath } from '../harness/tools.mjs';
 
 const size = 3;
 const partitions = 12;

@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { until } from '../support/scenarios.mjs';
-import { startToolbox } from '../tools/toolbox.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { until } from '../harness/scenarios.mjs';
+import { startToolbox } from '../comparison/tools/toolbox.mjs';
 
 const fourNodes = ['broker,controller', 'broker,controller', 'controller', 'broker'];
 const singleNode = { roles: ['broker,controller'], replicas: '1' };
@@ -157,7 +157,7 @@ writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=
 ensureInstalled();
 await ensureBuilt();
 // This module depends on the build output, so it is imported dynamically once the build has finished.
-const { Raw } = await import('../support/raw.mjs');
+const { Raw } = await import('../harness/raw.mjs');
 const tools = startToolbox({ home: files });
 const rows = [];
 try {

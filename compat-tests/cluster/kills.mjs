@@ -11,10 +11,10 @@
 import { cpSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { randomFrom } from '../support/random.mjs';
-import { clusterClassPath } from '../support/tools.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { randomFrom } from '../harness/random.mjs';
+import { clusterClassPath } from '../harness/tools.mjs';
 
 const { values: options } = parseArgs({
   options: {

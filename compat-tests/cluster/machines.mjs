@@ -17,11 +17,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { generate } from 'selfsigned';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { hasNamespaces, namespaces } from '../support/namespaces.mjs';
-import { Raw } from '../support/raw.mjs';
-import { STALL_MS, step, until } from '../support/scenarios.mjs';
-import { clusterClassPath } from '../support/tools.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { hasNamespaces, namespaces } from '../harness/namespaces.mjs';
+import { Raw } from '../harness/raw.mjs';
+import { STALL_MS, step, until } from '../harness/scenarios.mjs';
+import { clusterClassPath } from '../harness/tools.mjs';
 
 const { values: options } = parseArgs({
   options: {

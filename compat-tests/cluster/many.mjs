@@ -6,10 +6,10 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { step } from '../support/scenarios.mjs';
-import { clusterClassPath } from '../support/tools.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { step } from '../harness/scenarios.mjs';
+import { clusterClassPath } from '../harness/tools.mjs';
 
 const { values: options } = parseArgs({
   options: { brokers: { type: 'string', default: '12' }, partitions: { type: 'string', default: '1000' } },

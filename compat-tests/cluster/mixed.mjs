@@ -16,13 +16,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../support/java-service.mjs';
-import { quickJvm } from '../support/jvm.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { Raw } from '../support/raw.mjs';
-import { step, until } from '../support/scenarios.mjs';
-import { clusterClassPath, folder, javaClassPath } from '../support/tools.mjs';
-import { startToolbox } from '../tools/toolbox.mjs';
+import { startJavaService } from '../harness/java-service.mjs';
+import { quickJvm } from '../harness/jvm.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { Raw } from '../harness/raw.mjs';
+import { step, until } from '../harness/scenarios.mjs';
+import { clusterClassPath, folder, javaClassPath } from '../harness/tools.mjs';
+import { startToolbox } from '../comparison/tools/toolbox.mjs';
 import { fromLevel, settings as guarded, upgrade } from './upgrade.mjs';
 
 const scenarios = {

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildBatch } from '../../dist/protocol/index.js';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Raw } from '../support/raw.mjs';
-import { step, until } from '../support/scenarios.mjs';
+import { Raw } from '../harness/raw.mjs';
+import { step, until } from '../harness/scenarios.mjs';
 
 const [unknownTopic, notLeader] = [3, 6];
 const main = join(root, 'dist', 'cli', 'main.js');

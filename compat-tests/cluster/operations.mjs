@@ -13,10 +13,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Cluster } from '../support/nodes.mjs';
-import { step, until } from '../support/scenarios.mjs';
-import { featureRelease } from '../support/tools.mjs';
-import { startToolbox } from '../tools/toolbox.mjs';
+import { Cluster } from '../harness/nodes.mjs';
+import { step, until } from '../harness/scenarios.mjs';
+import { featureRelease } from '../harness/tools.mjs';
+import { startToolbox } from '../comparison/tools/toolbox.mjs';
 
 const { values: options } = parseArgs({ options: { brokers: { type: 'string', default: 'samsa,kafka' } } });
 const limitMs = 90_000;

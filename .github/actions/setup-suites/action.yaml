@@ -8,7 +8,7 @@ runs:
     - uses: actions/setup-java@v5
       with: { distribution: temurin, java-version: 17 }
     - uses: actions/setup-go@v6
-      with: { go-version-file: compat-tests/franz-go/go.mod, cache: false }
+      with: { go-version-file: compat-tests/clients/franz-go/go.mod, cache: false }
     - uses: actions/setup-python@v6
       with: { python-version: '3.11' }
     - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends curl e2fsprogs gcc iproute2 iptables libc6-dev maven procps

@@ -150,7 +150,7 @@ test('configs that are read-only in Apache Kafka cannot be updated dynamically',
   }
 });
 
-// Matches the `kafka-configs` output for Apache Kafka 4.3.1 (compat-tests/tools/expected).
+// Matches the `kafka-configs` output for Apache Kafka 4.3.1 (compat-tests/comparison/tools/expected).
 test('a config key with a listener prefix is described with the same type as the unprefixed key', () => {
   const keystore = 'listener.name.ssl.ssl.keystore';
   const { config: ownConfig } = loadBrokerConfig({ set: [`${keystore}.location=/first`, `${keystore}.password=p`] });
@@ -173,7 +173,7 @@ test('a config key with a listener prefix is described with the same type as the
   expect(entries.find(({ name }) => name === `${keystore}.password`)).toMatchObject({ value: null, isSensitive: true });
 });
 
-// Matches Apache Kafka 4.3.1's response (compat-tests/tools/expected).
+// Matches Apache Kafka 4.3.1's response (compat-tests/comparison/tools/expected).
 test('a config key with a listener and SASL mechanism prefix is described with the same type as the unprefixed key', () => {
   const mechanism = 'listener.name.sasl.plain';
   const broker = new Map([
@@ -202,7 +202,7 @@ test('a config key with a listener and SASL mechanism prefix is described with t
   }
 });
 
-// Matches Apache Kafka 4.3.1's response (compat-tests/admin).
+// Matches Apache Kafka 4.3.1's response (compat-tests/comparison/admin).
 describe('validation reports the same first error as Apache Kafka', () => {
   test('topic configs are checked in this order: individual values, combinations of values, tiered storage rules', () => {
     const wrong = new Map([
@@ -230,7 +230,7 @@ describe('validation reports the same first error as Apache Kafka', () => {
 });
 
 // Matches the `kafka-configs` and `kafka-reassign-partitions` output for Apache Kafka 4.3.1
-// (compat-tests/tools/expected).
+// (compat-tests/comparison/tools/expected).
 describe('replication throttle configs, which can only be set dynamically,', () => {
   const rate = 'leader.replication.throttled.rate';
 

@@ -1,5 +1,5 @@
 /**
- * Expected throttle times follow from the formulas in KIP-13, KIP-124 and KIP-599. `compat-tests/quotas` compares them
+ * Expected throttle times follow from the formulas in KIP-13, KIP-124 and KIP-599. `compat-tests/comparison/quotas` compares them
  * with Apache Kafka's.
  */
 import { describe, expect, it } from 'vitest';

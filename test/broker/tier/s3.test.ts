@@ -1,6 +1,6 @@
 /**
  * Tests server failures and credential lookup in the S3 store. Request signatures are verified in
- * `compat-tests/tiered-storage/`.
+ * `compat-tests/features/tiered-storage/`.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

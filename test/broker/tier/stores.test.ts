@@ -1,6 +1,6 @@
 /**
  * Tests the contract that every object store must satisfy. Set `S3_ENDPOINT` to use a real S3 server instead of the
- * fake one, as `compat-tests/tiered-storage/` does.
+ * fake one, as `compat-tests/features/tiered-storage/` does.
  */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';

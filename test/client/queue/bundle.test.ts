@@ -1,6 +1,6 @@
 /**
  * Checks that `samsa-kafka/queue` works when it is bundled into an application and deployed without node_modules.
- * `compat-tests/next` covers Next.js.
+ * `compat-tests/packaging/next` covers Next.js.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Tests workers on an embedded broker. `compat-tests/queue/` covers behaviour common to all brokers, including Apache
+ * Tests workers on an embedded broker. `compat-tests/features/queue/` covers behaviour common to all brokers, including Apache
  * Kafka.
  */
 import { once } from 'node:events';

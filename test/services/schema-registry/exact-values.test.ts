@@ -1,6 +1,6 @@
 /**
  * Checks that a value is either encoded without loss or rejected, and that decoded JSON re-encodes to the same bytes
- * (ADR 0074). `compat-tests/schemas/values.py` compares the results with those of the reference libraries.
+ * (ADR 0074). `compat-tests/features/schemas/values.py` compares the results with those of the reference libraries.
  */
 import fc from 'fast-check';
 import protobuf from 'protobufjs';

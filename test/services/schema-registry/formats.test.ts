@@ -1,5 +1,5 @@
 /**
- * Expected results are from Confluent's documentation. `compat-tests/schemas` checks the Avro results against
+ * Expected results are from Confluent's documentation. `compat-tests/features/schemas` checks the Avro results against
  * Confluent's code.
  */
 import { describe, expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Tests that the work of one step is not the size of the request multiplied by the size of the registry.
- * compat-tests/hostile-input/registry.mjs searches for new cases.
+ * compat-tests/load/hostile-input/registry.mjs searches for new cases.
  */
 import { expect, test, vi } from 'vitest';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';

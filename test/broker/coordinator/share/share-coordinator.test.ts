@@ -1,6 +1,6 @@
 /**
  * These tests cover timing and failures. Individual requests are compared with Apache Kafka in
- * compat-tests/differential.
+ * compat-tests/comparison/differential.
  */
 
 import { expect, it } from 'vitest';

@@ -1,0 +1,45 @@
+/**
+ * A producer and a consumer group that must survive node failures. Argument: ADDRESSES. Reads one command per line; see
+ * cluster/clients.mjs.
+ */
+import kafkajs from 'kafkajs';
+import { until } from '../../harness/scenarios.mjs';
+import { serveCommands } from './commands.mjs';
+
+const { Kafka, logLevel } = kafkajs;
+process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
+const kafka = new Kafka({ clientId: 'failover', brokers: process.argv[2].split(','), logLevel: logLevel.NOTHING });
+const producer = kafka.producer();
+const acknowledged = new Set();
+const read = new Set();
+let isOver = false;
+let writing;
+
+const commands = {
+  async begin(topic) {
+    await producer.connect();
+    const consumer = kafka.consumer({ groupId: topic });
+    await consumer.connect();
+    await consumer.subscribe({ topics: [topic], fromBeginning: true });
+    await consumer.run({ eachMessage: async ({ message }) => read.add(String(message.value)) });
+    writing = write(topic);
+    // Avoid an unhandled rejection. The promise is awaited in `end`.
+    writing.catch(() => {});
+  },
+  async end() {
+    isOver = true;
+    await writing;
+    await until('everything to be read', () => [...acknowledged].every((value) => read.has(value)));
+    return acknowledged.size;
+  },
+};
+
+async function write(topic) {
+  for (let number = 0; !isOver; number++) {
+    await producer.send({ topic, messages: [{ key: `${number}`, value: `${number}` }] });
+    acknowledged.add(`${number}`);
+    await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+}
+
+await serveCommands(commands);

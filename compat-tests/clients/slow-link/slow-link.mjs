@@ -1,0 +1,234 @@
+/**
+ * Clients with default settings over a link with a 500 ms round trip. Covers the timing-related differences from Apache
+ * Kafka (docs/differences.md). Each case starts a new broker, so its clients are also the first users of the
+ * coordinators.
+ *
+ *   WORD         only the cases whose name contains it
+ *   --groups N   the number of librdkafka groups (20)
+ *   --kafka      uses Apache Kafka, to validate the suite
+ */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { parseArgs, promisify } from 'node:util';
+import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
+import { findDoubles, installMembers, startMember, Watch } from '../../features/groups/members.mjs';
+import { clientNames as shareClients, startClient } from '../../features/share-groups/workers.mjs';
+import { startSamsa } from '../../harness/broker.mjs';
+import { quickJvm } from '../../harness/jvm.mjs';
+import { startKafka } from '../../harness/kafka.mjs';
+import { freePort } from '../../harness/ports.mjs';
+import { step, until } from '../../harness/scenarios.mjs';
+import { startService } from '../../harness/service.mjs';
+import { javaClassPath } from '../../harness/tools.mjs';
+import { programs as transactional } from '../../features/transactions/programs.mjs';
+import { scenarios as transactions } from '../../features/transactions/scenarios.mjs';
+
+const ROUND_TRIP_MS = 500;
+const PARTITIONS = 12;
+const GROUPS_AT_ONCE = 5;
+const GROUP_RESOURCE = 32;
+/** librdkafka's log line for a heartbeat timeout. */
+const HEARTBEAT_TIMEOUT = /Timed out \w*HeartbeatRequest.*/;
+
+const { values: options, positionals } = parseArgs({
+  options: { groups: { type: 'string', default: '20' }, kafka: { type: 'boolean', default: false } },
+  allowPositionals: true,
+});
+// Tell the clients to wait for partition leaders when running against Apache Kafka, which responds to CreateTopics
+// before its broker has created the partitions.
+const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.kafka ? '1' : '' };
+
+ensureInstalled();
+await ensureBuilt();
+const { buildBatch } = await import('../../../dist/protocol/index.js');
+const { Raw } = await import('../../harness/raw.mjs');
+const { startProxy } = await import('./proxy.mjs');
+
+/** Runs `work` with a new broker. Clients reach it only through the proxy at `address`; `raw` is a direct connection. */
+async function behindProxy(work, { loses, roundTripMs = ROUND_TRIP_MS } = {}) {
+  const port = await freePort();
+  const proxy = await startProxy({ port, roundTripMs, loses });
+  const settings = [`advertised.listeners=PLAINTEXT://${proxy.address}`];
+  const broker = await (options.kafka ? startKafka({ port, settings }) : startSamsa({ home: { port }, settings }));
+  const raw = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
+  try {
+    await work({ address: proxy.address, raw });
+  } finally {
+    raw.close();
+    await broker.stop().finally(proxy.close);
+  }
+}
+
+async function createTopic(raw, name, numPartitions = PARTITIONS) {
+  const topics = [{ name, numPartitions, replicationFactor: 1 }];
+  await raw.request('CreateTopics', 7, { topics, timeoutMs: 30_000 });
+  return name;
+}
+
+/** Writes one record to each partition. */
+async function produce(raw, name) {
+  for (let index = 0; index < PARTITIONS; index++) {
+    const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('x') }]);
+    const request = { acks: -1, timeoutMs: 30_000, topicData: [{ name, partitionData: [{ index, records }] }] };
+    await until(`a leader of ${name}-${index}`, async () => {
+      return (await raw.request('Produce', 9, request)).responses[0].partitionResponses[0].errorCode === 0;
+    });
+  }
+}
+
+/**
+ * Starts members concurrently, then adds one more. Once the group is stable, it must read a record from each partition.
+ */
+async function runGroup({ address, raw }, name, { command, protocol, size }) {
+  await createTopic(raw, name);
+  const watch = new Watch();
+  const members = [];
+  try {
+    for (const count of [size - 1, size]) {
+      const args = [address, name, name, `group.protocol=${protocol}`];
+      while (members.length < count)
+        members.push(startMember(`${name}-${members.length}`, watch, [...command, ...args]));
+      await watch.when(`${name}: settling with ${count} members`, () => watch.isEven(PARTITIONS), 60_000);
+    }
+    await produce(raw, name);
+    await watch.when(`${name}: reading every partition`, () => watch.reads.size === PARTITIONS, 60_000);
+    assert.equal(watch.owned.size, size, 'a member has exited');
+    assert.deepEqual(findDoubles(watch.events), []);
+    return {
+      lost: watch.events.filter(({ kind, words }) => kind === 'lost' && words.length > 0),
+      timeouts: members.flatMap((member) => HEARTBEAT_TIMEOUT.exec(member.errors()) ?? []),
+    };
+  } catch (failure) {
+    for (const member of members) console.log(`# ${member.name}: ${member.errors().slice(-1000)}`);
+    throw failure;
+  } finally {
+    await Promise.all(members.map((member) => member.kill()));
+  }
+}
+
+const UNDISTURBED = { lost: [], timeouts: [] };
+const commandOf = (client) => installMembers(client)[client];
+
+const cases = {
+  async [`${options.groups} librdkafka groups read every partition with no heartbeat timeout`]() {
+    const group = { command: commandOf('librdkafka'), protocol: 'consumer', size: 4 };
+    const names = Array.from({ length: Number(options.groups) }, (_, index) => `group-${index}`);
+    const failures = [];
+    await behindProxy(async (link) => {
+      const runInTurn = async () => {
+        for (let name = names.shift(); name !== undefined; name = names.shift()) {
+          await runGroup(link, name, group)
+            .then((result) => assert.deepEqual(result, UNDISTURBED))
+            .catch((failure) => failures.push(failure.message));
+        }
+      };
+      await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, runInTurn));
+    });
+    console.log(`# ${options.groups - failures.length} of ${options.groups} groups`);
+    assert.deepEqual(failures, []);
+  },
+
+  async 'librdkafka reads every partition even if assignment responses are lost'() {
+    const lostBy = new Set();
+    const epochs = new Map();
+    // Drop only responses that leave the member epoch unchanged. A member that misses a new epoch is fenced and
+    // rejoins.
+    const loses = ({ memberId, memberEpoch, assignment }) => {
+      const isSameEpoch = epochs.get(memberId) === memberEpoch;
+      epochs.set(memberId, memberEpoch);
+      return isSameEpoch && assignment?.topicPartitions.length > 0 && !lostBy.has(memberId) && lostBy.add(memberId);
+    };
+    const group = { command: commandOf('librdkafka'), protocol: 'consumer', size: 2 };
+    const run = async (link) => assert.notDeepEqual((await runGroup(link, 'lossy', group)).timeouts, []);
+    await behindProxy(run, { loses });
+    assert.equal(lostBy.size, 2);
+  },
+
+  // This case adds no network delay, so that the clients' requests arrive while the broker is still creating
+  // __consumer_offsets.
+  async 'the first librdkafka consumers of a broker read with assign() and a group ID'() {
+    const command = commandOf('librdkafka');
+    const run = async ({ address, raw }) => {
+      await produce(raw, await createTopic(raw, 'orders'));
+      const consumers = Array.from({ length: 6 }, (_, index) => {
+        const watch = new Watch();
+        const args = [address, `group-${index}`, 'orders', `assign=${PARTITIONS}`];
+        return { watch, member: startMember(`consumer-${index}`, watch, [...command, ...args]) };
+      });
+      try {
+        const allRead = ({ watch }) => watch.when('reading', () => watch.reads.size === PARTITIONS, 30_000);
+        await Promise.all(consumers.map(allRead));
+      } finally {
+        await Promise.all(consumers.map(({ member }) => member.kill()));
+      }
+    };
+    for (let start = 0; start < 6; start++) await behindProxy(run, { roundTripMs: 0 });
+  },
+};
+
+for (const [client, ...protocols] of [
+  ['java', 'consumer', 'classic'],
+  ['librdkafka', 'classic'],
+  ['franz-go', 'consumer', 'classic'],
+  ['kafkajs', 'classic'],
+]) {
+  for (const protocol of protocols) {
+    cases[`${client}: a ${protocol} group settles and reads every partition`] = () => {
+      const group = { command: commandOf(client), protocol, size: 3 };
+      return behindProxy(async (link) => assert.deepEqual(await runGroup(link, 'orders', group), UNDISTURBED));
+    };
+  }
+
+  cases[`${client}: produces to a topic that Metadata creates, and to one that it has just created`] = async () => {
+    const { default: suite } = await import(`../${client}/suite.mjs`);
+    // Bypass the Java client's installer, because it would also start Apache Kafka to build the JVM class data archive.
+    const [program, ...args] =
+      client === 'java' ? ['java', ...quickJvm, '-cp', javaClassPath(), 'Client'] : suite.install();
+    const passes = async (SCENARIO, ...words) => {
+      const running = promisify(execFile)(program, [...args, ...words], { env: { ...clientEnvironment, SCENARIO } });
+      const { stdout, stderr } = await running.catch((failure) => failure);
+      assert.match(stdout, /^ok /m, `${stdout}${stderr}`);
+    };
+    await behindProxy(async ({ address }) => {
+      await passes('created by the first produce', 'suite', address);
+      await passes('', 'produce', address, 'orders.none');
+    });
+  };
+
+  cases[`${client}: commits transactions back to back`] = () => {
+    const command = transactional[client]();
+    return behindProxy(async ({ address, raw }) => {
+      const [one, other] = [0, 1].map(() => startService(client, [...command, address]));
+      const scenario = transactions['commit: a reader that was there before sees all, in order'];
+      await scenario({ one, other, topic: () => createTopic(raw, 'orders', 2) }).finally(() => {
+        for (const service of [one, other]) service.kill();
+      });
+    });
+  };
+}
+
+// These cases matter on a slow link because, until a share consumer's partitions are initialized, the broker gives it a
+// heartbeat interval that is shorter than the round-trip time.
+for (const client of shareClients) {
+  cases[`${client}: a share consumer reads every partition`] = () =>
+    behindProxy(async ({ address, raw }) => {
+      await produce(raw, await createTopic(raw, 'jobs'));
+      const configs = [{ name: 'share.auto.offset.reset', value: 'earliest', configOperation: 0 }];
+      const resources = [{ resourceType: GROUP_RESOURCE, resourceName: 'workers', configs }];
+      await raw.request('IncrementalAlterConfigs', 1, { resources });
+      const program = startClient(client, address);
+      try {
+        const worker = await program.open('workers', ['jobs']);
+        assert.deepEqual(await worker.take(PARTITIONS), Array(PARTITIONS).fill('x#1'));
+      } finally {
+        program.end();
+      }
+    });
+}
+
+for (const [name, work] of Object.entries(cases)) {
+  if (!name.includes(positionals[0] ?? '')) continue;
+  await step(name, work).catch(() => {
+    process.exitCode = 1;
+  });
+}

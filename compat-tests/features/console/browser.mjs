@@ -1,0 +1,70 @@
+/**
+ * Launches Chromium for the console scenarios, and defines the checks that are applied to every page. With
+ * `SCREENSHOTS=folder`, a screenshot of each checked page is saved in that folder.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
+import { launchChromium } from '../../harness/chromium.mjs';
+import { folder, npmInstall } from '../../harness/tools.mjs';
+
+ensureInstalled();
+await ensureBuilt();
+npmInstall('features/console');
+const axe = readFileSync(folder('features/console', 'node_modules', 'axe-core', 'axe.min.js'), 'utf8');
+export const browser = await launchChromium(await import('playwright-core'));
+
+/** Opens a page in a new browser session, and asserts that it causes no errors. */
+export async function onPage(url, work, options = {}) {
+  const { permits = () => false, ...settings } = options;
+  const context = await browser.newContext(settings);
+  const faults = [];
+  context.on('request', (request) => {
+    const { origin, protocol } = new URL(request.url());
+    if (protocol !== 'data:' && origin !== new URL(url).origin) faults.push(`a request to ${request.url()}`);
+  });
+  const page = await context.newPage();
+  page.on('pageerror', (error) => faults.push(error.stack));
+  page.on('console', (message) => {
+    if (['error', 'warning'].includes(message.type()) && !permits(message.text())) faults.push(message.text());
+  });
+  try {
+    const startedMs = performance.now();
+    await page.goto(url);
+    const result = await work(page, startedMs);
+    assert.deepEqual(faults, []);
+    return result;
+  } catch (error) {
+    if (faults.length > 0) console.log(`# ${faults.join('\n# ')}`);
+    throw error;
+  } finally {
+    await context.close();
+  }
+}
+
+export async function seriousOn(page, name) {
+  await picture(page, name);
+  await page.evaluate(axe);
+  const { violations } = await page.evaluate(() => window.axe.run());
+  const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+  const told = serious.map(
+    ({ id, nodes }) =>
+      `${id}: ${nodes
+        .map(({ html, any }) => `${html} ${any[0]?.message}`)
+        .slice(0, 3)
+        .join('; ')}`,
+  );
+  assert.deepEqual(told, [], name);
+}
+
+export async function fitsWindow(page, name) {
+  await picture(page, name);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), page.viewportSize().width, name);
+}
+
+async function picture(page, name) {
+  const { SCREENSHOTS } = process.env;
+  if (SCREENSHOTS === undefined) return;
+  await page.screenshot({ path: join(SCREENSHOTS, `${name.replace(/\W+/g, '-')}.png`), animations: 'disabled' });
+}

@@ -1,0 +1,44 @@
+/**
+ * Sets up a queue in an unhealthy state, with busy workers, a backlog, messages that keep failing, and dead letters.
+ */
+import { queue, Reject } from '../../../dist/queue/index.js';
+import { until } from '../../harness/scenarios.mjs';
+
+const mail = (to, template = 'order-shipped') => ({ to, template, order: `ord_${to.length}k${to.charCodeAt(0)}` });
+
+/** Resolves with a function that stops the workers. */
+export async function startQueue({ address: brokers, url }) {
+  const queues = [];
+  const open = (clientId) => {
+    queues.push(queue('emails', { brokers, clientId, deadLetterTopic: 'dlq.emails' }));
+    return queues.at(-1);
+  };
+  const state = async () => (await fetch(`${url}/queues/emails`)).json();
+  /**
+   * Adds the values to the queue, and runs a worker whose handler fails until `isDone` reports that the queue is in the
+   * desired state.
+   */
+  const fail = async (values, isDone, { isOnce = false } = {}) => {
+    const emails = open('setup');
+    for (const value of values) await emails.add(value);
+    const handle = (message) => {
+      if (isOnce) void worker.pause();
+      throw message.json().to.includes('@') ? new Error('the mail server is busy') : new Reject('no address');
+    };
+    const worker = emails.process(handle, { concurrency: isOnce ? values.length : 1 });
+    await worker.on('failed', () => {}).ready();
+    await until('failures', async () => isDone(await state()));
+    await emails.close();
+  };
+  const dead = [mail('grace.example.com'), mail('edsger@example.invalid', 'invoice'), mail('barbara', 'welcome')];
+  await fail(dead, ({ deadLetters }) => deadLetters === dead.length);
+  const failing = [mail('ada@example.com'), mail('alan@example.com')];
+  await fail(failing, ({ retrying }) => retrying === failing.length, { isOnce: true });
+
+  const [first, second] = [open('mailer-1'), open('mailer-2')];
+  await first.send(Array.from({ length: 1284 }, (_, n) => ({ value: JSON.stringify(mail(`u${n}@example.com`)) })));
+  first.process(() => new Promise(() => {}), { concurrency: 10 });
+  second.process(() => new Promise(() => {}), { concurrency: 6 });
+  await until('busy workers', async () => (await state()).inFlight === 16);
+  return () => Promise.all(queues.map((each) => each.close({ force: true })));
+}

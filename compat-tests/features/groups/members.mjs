@@ -1,0 +1,149 @@
+/** Group members running as child processes, and a checker for their timestamped events. */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { quickJvm } from '../../harness/jvm.mjs';
+import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../../harness/tools.mjs';
+
+/** The command that starts a member, by client. Arguments: `ADDRESS GROUP TOPIC key=value…`. */
+const PROGRAMS = {
+  java: () => ['java', ...quickJvm, '-Xmx96m', '-cp', groupsClassPath(), 'Member'],
+  librdkafka: () => [pythonWith('clients/librdkafka'), '-B', folder('features/groups', 'librdkafka_member.py')],
+  'franz-go': () => [goBuild('clients/franz-go'), 'member'],
+  kafkajs() {
+    npmInstall('clients/kafkajs');
+    return [process.execPath, folder('clients/kafkajs', 'member.mjs')];
+  },
+  'kafka-python': () => [pythonWith('clients/kafka-python'), '-B', folder('features/groups', 'kafka_python_member.py')],
+};
+
+/** Installs the clients. Returns each client's command for starting a group member. */
+export function installMembers(...clients) {
+  return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()]));
+}
+
+/** Tracks member events: which partitions each member owns, and which records were read. */
+export class Watch {
+  /** The events as `{ member, at, kind, words }` objects, in the order in which they arrived. */
+  events = [];
+  /** Maps each running member to the partitions that it most recently reported owning. */
+  owned = new Map();
+  /** How many times each record has been read, keyed by `partition:offset`. */
+  reads = new Map();
+  #waiting = [];
+
+  event(member, at, kind, words = []) {
+    this.events.push({ member, at, kind, words });
+    if (kind === 'starts') this.owned.set(member, new Set());
+    if (kind === 'ends') this.owned.delete(member);
+    for (const word of words) {
+      if (kind === 'assigned') this.owned.get(member).add(word);
+      if (kind === 'revoked' || kind === 'lost') this.owned.get(member).delete(word);
+      if (kind === 'read') this.reads.set(word, (this.reads.get(word) ?? 0) + 1);
+    }
+    this.#waiting = this.#waiting.filter(({ condition, resolve }) => {
+      if (!condition()) return true;
+      resolve(at);
+      return false;
+    });
+  }
+
+  /** Whether all partitions are evenly distributed among the running members. */
+  isEven(partitions) {
+    const shares = [...this.owned.values()].map((each) => [...each]);
+    const sizes = shares.map(({ length }) => length);
+    const all = shares.flat();
+    const isWhole = all.length === partitions && new Set(all).size === partitions;
+    return isWhole && Math.max(...sizes) - Math.min(...sizes) <= 1;
+  }
+
+  /** Waits until an event makes `condition` true, and resolves with the time of that event. */
+  when(what, condition, limitMs = 120_000) {
+    return new Promise((resolve, reject) => {
+      if (condition()) return resolve(Date.now());
+      const late = setTimeout(() => {
+        const owned = [...this.owned].map(([member, partitions]) => `${member}: ${[...partitions]}`);
+        reject(new Error(`${what} did not happen within ${limitMs} ms; ${owned.join('; ')}`));
+      }, limitMs);
+      this.#waiting.push({
+        condition,
+        resolve: (at) => {
+          clearTimeout(late);
+          resolve(at);
+        },
+      });
+    });
+  }
+}
+
+/**
+ * Describes partitions that had two owners, or were read by one member while another owned them. Uses event timestamps,
+ * since output from different members can be reordered. Overlaps within one millisecond cannot be detected.
+ */
+export function findDoubles(events) {
+  const spans = [];
+  const open = new Map();
+  const close = (key, at) => {
+    if (open.has(key)) open.get(key).to = at;
+    open.delete(key);
+  };
+  for (const { member, at, kind, words } of events) {
+    if (kind === 'ends') for (const [key, span] of open) if (span.member === member) close(key, at);
+    for (const word of words) {
+      const [partition] = word.split(':');
+      const key = `${member} ${partition}`;
+      if (kind === 'revoked' || kind === 'lost') close(key, at);
+      else if (!open.has(key)) {
+        spans.push({ member, partition, kind, from: at, to: kind === 'read' ? at : Number.POSITIVE_INFINITY });
+        if (kind === 'assigned') open.set(key, spans.at(-1));
+      }
+    }
+  }
+  const overlap = (a, b) => a.partition === b.partition && a.member !== b.member && a.from < b.to && b.from < a.to;
+  return spans.flatMap((a, index) =>
+    spans
+      .slice(0, index)
+      .filter((b) => overlap(a, b))
+      .map(
+        (b) =>
+          `partition ${a.partition}: ${a.member} (${a.kind} at ${a.from}) and ${b.member} (${b.kind} at ${b.from})`,
+      ),
+  );
+}
+
+/**
+ * Starts a member process. It prints one `TIME EVENT WORD…` line per event, and leaves the group when its stdin is
+ * closed.
+ */
+export function startMember(name, watch, [command, ...args]) {
+  const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
+  watch.event(name, Date.now(), 'starts');
+  const errors = [];
+  child.stderr.on('data', (chunk) => errors.push(chunk));
+  child.stdin.on('error', () => {});
+  createInterface({ input: child.stdout }).on('line', (line) => {
+    const [at, kind, ...words] = line.trim().split(' ');
+    if (/^\d+$/.test(at)) watch.event(name, Number(at), kind, words);
+    else errors.push(`${line}\n`);
+  });
+  const closed = new Promise((resolve) => {
+    child.once('close', (code, signal) => {
+      watch.event(name, Date.now(), 'ends');
+      resolve(signal ?? code);
+    });
+  });
+  return {
+    name,
+    errors: () => errors.join(''),
+    /** Tells a member that was started with `wait=true` to subscribe to the topic. */
+    join: () => child.stdin.write('\n'),
+    async leave() {
+      child.stdin.end();
+      const how = await closed;
+      if (how !== 0) throw new Error(`${name} ended with ${how}:\n${errors.join('')}`);
+    },
+    async kill() {
+      child.kill('SIGKILL');
+      await closed;
+    },
+  };
+}

@@ -1,0 +1,134 @@
+/**
+ * Tests very large consumer groups and very many groups. Each member has its own connection. Memory usage is read from
+ * /proc. Pass a word as an argument to run only the cases whose name contains it.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
+import { startSamsa } from '../../harness/broker.mjs';
+import { STALL_MS, step, until } from '../../harness/scenarios.mjs';
+
+const MEMORY_MB = 300;
+/** The limit assumes Node 20's young generation of 48 MB. Node 24 takes up to 192 MB, depending on the machine's memory. */
+const NODE_ARGS = ['--max-semi-space-size=16'];
+
+ensureInstalled();
+await ensureBuilt();
+const { Raw } = await import('../../harness/raw.mjs');
+const { RawMember } = await import('./raw-member.mjs');
+
+const cases = {
+  async '1,000 members in a group'({ newMembers, createTopics, run, cost }) {
+    await createTopics(['orders'], 2000);
+    const [last, ...others] = await newMembers(1000, () => 'large');
+    const settle = async (what, joining, all) => {
+      const isEven = () => {
+        const counts = all.map(({ numPartitions }) => numPartitions);
+        const total = counts.reduce((sum, count) => sum + count, 0);
+        return total === 2000 && Math.max(...counts) - Math.min(...counts) <= 1;
+      };
+      await cost(what, async () => {
+        for (const member of joining) run(member, ['orders']);
+        await until(what, isEven, 120_000);
+      });
+    };
+    await settle('999 members join concurrently', others, others);
+    // Wait until all members have received the longer heartbeat interval of a stable group.
+    await new Promise((resolve) => setTimeout(resolve, 5000));
+    await settle('one more member joins', [last], [last, ...others]);
+  },
+
+  async '10,000 groups with one member each'({ newMembers, createTopics, run, cost }) {
+    await createTopics(['orders'], 12);
+    await cost('the members connect and join', async () => {
+      // Each member joins as soon as it connects, like a real client.
+      const members = await newMembers(
+        10_000,
+        (index) => `group-${index}`,
+        (member) => run(member, ['orders']),
+      );
+      await until('all partitions', () => members.every(({ numPartitions }) => numPartitions === 12), 120_000);
+    });
+    await cost('20 s of heartbeats', () => new Promise((resolve) => setTimeout(resolve, 20_000)));
+  },
+
+  async '500 members on 1,000 topics'({ newMembers, createTopics, cost }) {
+    const subscribedTopicNames = Array.from({ length: 1000 }, (_, index) => `topic-${index}`);
+    await createTopics(subscribedTopicNames, 1);
+    const members = await newMembers(500, () => 'wide');
+    const timesOf = async (work) => {
+      const times = [];
+      for (const member of members) {
+        const startMs = performance.now();
+        await work(member);
+        times.push(performance.now() - startMs);
+      }
+      return times;
+    };
+    const median = (times) => times.toSorted((a, b) => a - b)[times.length >> 1];
+    const joins = await cost('they join', () => timesOf((member) => member.join({ subscribedTopicNames })));
+    const leaves = await cost('they leave', () => timesOf((member) => member.beat({ memberEpoch: -1 })));
+    const medians = [median(joins.slice(-50)), median(leaves.slice(0, 50))];
+    console.log(
+      `# in the full group, a join takes ${medians[0].toFixed(1)} ms and a leave ${medians[1].toFixed(1)} ms`,
+    );
+    assert.ok(Math.max(...joins, ...leaves) < STALL_MS, 'a request stalled');
+  },
+};
+
+/** The CPU time, current memory and peak memory of a process. */
+function usageOf(pid) {
+  const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13);
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  const megabytes = (name) => Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)[1]) / 1024);
+  return { cpuMs: (Number(user) + Number(system)) * 10, mb: megabytes('VmRSS'), peakMb: megabytes('VmHWM') };
+}
+
+async function runCase(work) {
+  const broker = await startSamsa({ under: '/dev/shm', nodeArgs: NODE_ARGS, stopLimitMs: 60_000 });
+  const idleMb = usageOf(broker.pid).mb;
+  const admin = await Raw.connect(broker.address, { responseTimeoutMs: 120_000 });
+  const members = [];
+  const failures = [];
+  try {
+    await admin.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['any'] });
+    await work({
+      async createTopics(names, numPartitions) {
+        const topics = names.map((name) => ({ name, numPartitions, replicationFactor: 1 }));
+        await admin.request('CreateTopics', 7, { topics, timeoutMs: 120_000 });
+      },
+      async newMembers(count, groupOf, onConnected = () => {}) {
+        const connectInTurn = async () => {
+          while (members.length < count) {
+            members.push(new RawMember({ groupId: groupOf(members.length), memberId: `m${members.length}` }));
+            onConnected(await members.at(-1).connect(broker.address));
+          }
+        };
+        await Promise.all(Array.from({ length: 100 }, connectInTurn));
+        return members;
+      },
+      run: (member, subscribedTopicNames) => member.run({ subscribedTopicNames }).catch((each) => failures.push(each)),
+      async cost(what, measured) {
+        const [startMs, before] = [performance.now(), usageOf(broker.pid)];
+        const result = await measured();
+        const [ms, { cpuMs, peakMb }] = [Math.round(performance.now() - startMs), usageOf(broker.pid)];
+        console.log(
+          `# ${what}: ${ms} ms; broker: ${cpuMs - before.cpuMs} ms of CPU, at most ${peakMb - idleMb} MB above idle`,
+        );
+        assert.deepEqual(failures, []);
+        assert.ok(peakMb - idleMb <= MEMORY_MB, `${peakMb - idleMb} MB`);
+        return result;
+      },
+    });
+  } finally {
+    for (const each of [admin, ...members]) each.close();
+    await broker.stop();
+  }
+}
+
+for (const [name, work] of Object.entries(cases)) {
+  if (!name.includes(process.argv[2] ?? '')) continue;
+  await step(name, () => runCase(work)).catch(() => {
+    process.exitCode = 1;
+  });
+}

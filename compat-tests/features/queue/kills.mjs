@@ -1,0 +1,195 @@
+/**
+ * Randomly kills queue workers and the cluster's three brokers with SIGKILL: `npm run test:compat -- queue-kills
+ * --full`. Each record must be accepted at least once, never be held by two workers at the same time, and never be
+ * redelivered after its acknowledgement was confirmed.
+ *
+ *   --seconds S    duration of the kill phase (600)
+ *   --workers N    worker processes (20)
+ *   --kind KIND    `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
+ *   --seed N       determines which process is killed, and when (1)
+ */
+import { spawn } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
+import { Cluster } from '../../harness/nodes.mjs';
+import { randomFrom } from '../../harness/random.mjs';
+import { until } from '../../harness/scenarios.mjs';
+
+const { values: options } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '600' },
+    workers: { type: 'string', default: '20' },
+    kind: { type: 'string', default: 'samsa' },
+    seed: { type: 'string', default: '1' },
+  },
+});
+const NAME = 'jobs';
+const LOCK_MS = 5000;
+const TIMEOUT_MS = 120_000;
+const troubleMs = Number(options.seconds) * 1000;
+const random = randomFrom(Number(options.seed));
+/** A monotonic clock shared by all processes on this machine. */
+const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
+
+ensureInstalled();
+await ensureBuilt();
+const { queue } = await import('../../../dist/queue/index.js');
+const cluster = new Cluster({
+  settings: [
+    ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
+    ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
+    `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
+    // Disable automatic leader changes. A leader change releases all record locks, but workers notice this immediately
+    // only if the old leader has died.
+    'auto.leader.rebalance.enable=false',
+  ],
+});
+const file = join(cluster.folder, 'events.jsonl');
+/** The values of the produced records, keyed by `partition:offset`. */
+const produced = new Map();
+const workerKills = new Map();
+const brokerKills = [];
+const workers = [];
+let jobs;
+try {
+  const kinds = options.kind.split(',');
+  await cluster.start(...[0, 1, 2].map((at) => kinds[at % kinds.length]));
+  writeFileSync(file, '');
+  jobs = queue(NAME, { brokers: cluster.address.split(',') });
+  await until('the topic', () => produce().then(() => produced.size > 0), TIMEOUT_MS);
+  while (workers.length < Number(options.workers)) workers.push(startWorker());
+  await until('the first confirmation', () => readFileSync(file, 'utf8').includes('confirmed'), TIMEOUT_MS);
+  const endMs = nowMs() + troubleMs;
+  const repeat = async (meanMs, work) => {
+    for (let pauseMs = 0; nowMs() + pauseMs < endMs; pauseMs = 2 * random() * meanMs) await sleep(pauseMs).then(work);
+  };
+  await Promise.all([
+    repeat(100, produce),
+    repeat(3000, killWorker),
+    repeat(Math.min(15_000, troubleMs / 6), killBrokers),
+  ]);
+  const isDone = () => sleep(1000).then(() => unaccepted(holdsByRecord()).length === 0);
+  await until('all records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
+  // Restart the whole cluster. If the brokers had lost an acknowledgement that they confirmed, they would redeliver its
+  // record after this restart.
+  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  brokerKills.push(nowMs());
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  for (let partition = 0; partition < 6; partition++)
+    await until('a last record', () => produce(partition), TIMEOUT_MS);
+  await until('the last records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
+  check(holdsByRecord());
+} catch (error) {
+  process.exitCode = 1;
+  console.log(`not ok ${error.stack}`);
+} finally {
+  for (const worker of workers) worker.kill('SIGKILL');
+  if (process.exitCode === 1) {
+    cpSync(cluster.folder, `${cluster.folder}-failed`, { recursive: true });
+    console.log(`# events, and the nodes' logs and data, are in ${cluster.folder}-failed`);
+  }
+  await jobs?.close({ force: true });
+  await cluster.end();
+}
+
+/** Produces a few records to a partition, and resolves with whether the broker acknowledged them. */
+async function produce(partition = Math.floor(random() * 6)) {
+  const messages = Array.from({ length: 1 + Math.floor(random() * 6) }, () => ({ partition, value: `${random()}` }));
+  const sent = await jobs.send(messages).catch(() => []);
+  for (const [at, { offset }] of sent.entries()) produced.set(`${partition}:${offset}`, messages[at].value);
+  return sent.length > 0;
+}
+
+function startWorker() {
+  const args = [join(import.meta.dirname, 'killed-worker.mjs'), cluster.address, NAME, file, `${LOCK_MS}`];
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit'] });
+  child.once('exit', (code, signal) => {
+    if (signal === 'SIGKILL') return;
+    process.exitCode = 1;
+    console.log(`not ok a worker exited unexpectedly: ${code ?? signal}`);
+  });
+  return child;
+}
+
+function killWorker() {
+  const at = Math.floor(random() * workers.length);
+  workerKills.set(workers[at].pid, nowMs());
+  workers[at].kill('SIGKILL');
+  workers[at] = startWorker();
+}
+
+/** Kills one broker, or occasionally two. */
+async function killBrokers() {
+  const pick = () => cluster.nodes[Math.floor(random() * 3)];
+  const victims = [...new Set(random() < 0.25 ? [pick(), pick()] : [pick()])];
+  brokerKills.push(...victims.map(nowMs));
+  await Promise.all(victims.map((node) => node.kill()));
+  await sleep(random() * 2000);
+  await Promise.all(victims.map((node) => node.start()));
+}
+
+/**
+ * Groups the deliveries by record. A delivery, called a hold here, contains the timestamps of its events, keyed by
+ * event name.
+ */
+function holdsByRecord() {
+  const holds = new Map();
+  // The last line may be incomplete.
+  for (const line of readFileSync(file, 'utf8').split('\n').slice(0, -1)) {
+    const { event, atMs, ...hold } = JSON.parse(line);
+    holds.set(hold.hold, { ...hold, ...holds.get(hold.hold), [event]: atMs });
+  }
+  const byRecord = new Map();
+  for (const hold of holds.values()) byRecord.set(hold.record, [...(byRecord.get(hold.record) ?? []), hold]);
+  return byRecord;
+}
+
+function unaccepted(byRecord) {
+  const isAccepted = ([record, value]) =>
+    byRecord.get(record)?.some((hold) => hold.accepted && !(hold.aborted < hold.accepted) && hold.value === value);
+  return [...produced].filter((each) => !isAccepted(each)).map(([record]) => record);
+}
+
+/** A worker holds a record until its handler returns, the worker dies, or its abort signal reports a lost lock. */
+function endOf({ pid, began, accepted, released, aborted, lost }) {
+  const ends = [accepted, released, aborted, workerKills.get(pid)];
+  // A busy worker may be slow to notice that the partition leader has died.
+  if (aborted ?? lost) ends.push(brokerKills.find((atMs) => atMs > began - 1000));
+  return Math.min(...ends.filter((atMs) => atMs !== undefined));
+}
+
+function check(byRecord) {
+  const all = [...byRecord.values()].flat();
+  const pairs = [...byRecord.values()].flatMap((holds) =>
+    holds.flatMap((one) =>
+      holds.filter((other) => other !== one && other.began >= one.began).map((other) => [one, other]),
+    ),
+  );
+  const faults = {
+    'each record is accepted at least once': unaccepted(byRecord),
+    'no record is held by two workers at the same time': pairs.filter(
+      ([one, other]) => other.began < Math.min(endOf(one), endOf(other)),
+    ),
+    'no record is redelivered after its confirmation': pairs.filter(([one, other]) => other.began > one.confirmed),
+  };
+  const counts = {
+    records: produced.size,
+    deliveries: all.length,
+    confirmed: all.filter(({ confirmed }) => confirmed).length,
+    lostLocks: all.filter(({ lost }) => lost).length,
+    workerKills: workerKills.size,
+    brokerKills: brokerKills.length,
+  };
+  console.log(`# ${JSON.stringify(counts)}`);
+  for (const [promise, found] of Object.entries(faults)) {
+    if (found.length > 0) process.exitCode = 1;
+    console.log(
+      found.length === 0
+        ? `ok ${promise}`
+        : `not ok ${promise}: ${found.length} times, first ${JSON.stringify(found[0])}`,
+    );
+  }
+}

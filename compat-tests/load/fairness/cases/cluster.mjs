@@ -1,0 +1,50 @@
+/**
+ * A test case in which the node that runs the active controller receives expensive requests while another broker sends
+ * it heartbeats.
+ */
+import assert from 'node:assert/strict';
+import { startSamsa } from '../../../harness/broker.mjs';
+import { freePort } from '../../../harness/ports.mjs';
+import { until } from '../../../harness/scenarios.mjs';
+import describeConfigs from './describe-configs.mjs';
+import manyEntries from './many-entries.mjs';
+
+const port = await freePort();
+const controller = `127.0.0.1:${await freePort()}`;
+const loads = [describeConfigs, manyEntries.find(({ name }) => name.startsWith('Fetch '))];
+
+export default {
+  name: 'heavy requests concurrent with cluster heartbeats',
+  broker: {
+    home: { port },
+    settings: [
+      `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`,
+      'controller.listener.names=CONTROLLER',
+      // This session timeout is much shorter than Kafka's default of 9 s.
+      'broker.session.timeout.ms=1000',
+    ],
+  },
+  async run(broker) {
+    const other = await startSamsa({
+      settings: [
+        'process.roles=broker',
+        'node.id=2',
+        `controller.quorum.bootstrap.servers=${controller}`,
+        'broker.heartbeat.interval.ms=250',
+      ],
+    });
+    try {
+      for (const load of loads) await load.run(broker);
+      assert.doesNotMatch(broker.log(), /fencing a broker: /);
+    } finally {
+      await other.stop();
+    }
+    // To validate the test itself, check that the controller does detect a broker that really misses its heartbeats.
+    const silent = await startSamsa({
+      settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
+    });
+    process.kill(silent.pid, 'SIGSTOP');
+    await until('the silent broker to be fenced', () => /fencing a broker: /.test(broker.log()));
+    await silent.kill();
+  },
+};

@@ -1,0 +1,58 @@
+/** Helpers for sending large requests. To save CPU time, responses are only counted, not decoded. */
+import { connect } from 'node:net';
+import { codec, inVersions, messageNamed, Writer } from '../../../dist/protocol/index.js';
+
+const responseTimeoutMs = 120_000;
+
+/** A size-prefixed request. `api` is the name without the "Request" suffix, such as 'Produce'. */
+export function framed(api, version, body, clientId = 'load') {
+  const request = messageNamed(`${api}Request`);
+  const writer = new Writer();
+  const header = { requestApiKey: request.apiKey, requestApiVersion: version, correlationId: 1, clientId };
+  codec(messageNamed('RequestHeader'), inVersions(request.flexible, version) ? 2 : 1).encode(header, writer);
+  codec(request, version).encode(body, writer);
+  const frame = writer.toBuffer();
+  const size = Buffer.alloc(4);
+  size.writeInt32BE(frame.length);
+  return Buffer.concat([size, frame]);
+}
+
+/**
+ * Sends `bytes` and waits for the given number of responses. Resolves with the size of the responses in bytes, and
+ * rejects if the broker closes the connection first.
+ */
+export function exchange(address, bytes, responses = 1) {
+  const [host, port] = address.split(':');
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host, port: Number(port) }, () => socket.write(bytes));
+    const late = setTimeout(
+      () => socket.destroy(new Error(`no response within ${responseTimeoutMs} ms`)),
+      responseTimeoutMs,
+    );
+    const size = Buffer.alloc(4);
+    let [sizeBytes, missing, left, total] = [0, 0, responses, 0];
+    socket.on('data', (chunk) => {
+      total += chunk.length;
+      for (let at = 0; at < chunk.length; ) {
+        if (missing > 0) {
+          const taken = Math.min(missing, chunk.length - at);
+          missing -= taken;
+          at += taken;
+        } else {
+          size[sizeBytes++] = chunk[at++];
+          if (sizeBytes < 4) continue;
+          sizeBytes = 0;
+          missing = size.readInt32BE();
+        }
+        if (missing === 0 && sizeBytes === 0) left -= 1;
+      }
+      if (left <= 0) socket.destroy();
+    });
+    socket.on('error', reject);
+    socket.on('close', () => {
+      clearTimeout(late);
+      if (left <= 0) resolve(total);
+      else reject(new Error(`the connection was closed before ${left} of ${responses} responses`));
+    });
+  });
+}

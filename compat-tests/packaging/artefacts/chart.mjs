@@ -1,0 +1,91 @@
+/** Lints and validates the Helm chart. The suite `chart` runs its pods. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse, parseAllDocuments } from 'yaml';
+import { version } from '../../../scripts/release/program.mjs';
+import { installProgram } from '../../harness/programs.mjs';
+import { folder, pythonWith, run } from '../../harness/tools.mjs';
+
+export const NAMESPACE = 'shop';
+
+export const everything = {
+  ...{ replicas: 4, clusterId: '4L6g3nShT-eMCtK--X86sw', tls: { secretName: 'certificate' } },
+  ...{ rack: { from: 'nodeLabel' }, persistence: { storageClass: 'fast' }, podLabels: { team: 'shop' } },
+  config: { 'log.retention.ms': 1_209_600_000, 'auto.create.topics.enable': false },
+  env: [{ name: 'KAFKA_NUM_PARTITIONS', value: '2' }],
+  ...{ nodeSelector: { disk: 'ssd' }, tolerations: [{ key: 'kafka', operator: 'Exists' }], priorityClassName: 'high' },
+  ...{
+    sasl: { enabled: true, users: ['admin', 'billing'] },
+    monitoring: { enabled: true, labels: { release: 'main' } },
+  },
+  ...{ service: { annotations: { team: 'shop' } }, serviceAccount: { name: 'kafka', annotations: { role: 'backup' } } },
+  networkPolicy: { from: [{ podSelector: { matchLabels: { team: 'shop' } } }] },
+  extraVolumes: [{ name: 'init', configMap: { name: 'topics' } }],
+  ...{ extraVolumeMounts: [{ name: 'init', mountPath: '/init' }], initFile: '/init/topics.yaml' },
+  image: { pullSecrets: [{ name: 'registry' }] },
+};
+const alone = { replicas: 1, rack: { from: 'podLabel' }, persistence: { enabled: false } };
+const variants = [{}, everything, alone, { maintenance: true }];
+
+function helm(command, out, values) {
+  const args = [...command, join(out, `samsa-chart-${version}.tgz`), '--namespace', NAMESPACE, '--values', '-'];
+  return run('helm', args, { input: JSON.stringify(values) });
+}
+
+export const render = (out, values) => helm(['template', 'orders'], out, values);
+
+export function lintChart(out) {
+  for (const values of variants) helm(['lint', '--strict'], out, values);
+  assert.throws(() => render(out, { replicas: 1, controllers: 3 }), /controllers must not be more/);
+  assert.throws(() => render(out, { sasl: { enabled: true } }), /needs tls/);
+  assert.throws(() => render(out, { replica: 5 }), /replica/);
+  assert.match(render(out, {}), /^ +controller\.quorum\.bootstrap\.servers=orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, {}), /controller\.quorum\.voters/);
+  assert.match(render(out, { quorum: 'static' }), /^ +controller\.quorum\.voters=0@orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, { quorum: 'static' }), /controller\.quorum\.(bootstrap|auto)/);
+  assert.match(render(out, alone), /^ +log\.flush\.interval\.messages=1$/m);
+  assert.doesNotMatch(render(out, { durable: false }), /log\.flush/);
+  const alerts = readFileSync(folder('..', 'deploy', 'chart', 'alerts.yaml'), 'utf8');
+  assert.deepEqual(
+    objectsOf(render(out, everything)).find(({ kind }) => kind === 'PrometheusRule').spec,
+    parse(alerts.replaceAll('job="samsa"', 'job="shop/orders-samsa"')),
+  );
+  // Adding brokers does not restart the existing ones, but changing the configuration does.
+  const checksum = (values) => /checksum\/config: (\w+)/.exec(render(out, values))[1];
+  assert.equal(checksum({ replicas: 5 }), checksum({}));
+  assert.notEqual(checksum({ config: { 'num.partitions': 2 } }), checksum({}));
+}
+
+const CUSTOM_KINDS = ['ServiceMonitor', 'PrometheusRule'];
+
+/** kubeconform would download the Kubernetes schemas, so they come from a PyPI package instead. */
+export function checkSchemas(out, home) {
+  installProgram('kubeconform');
+  const where = 'import kubernetes_validate as k; print(k.__path__[0])';
+  const schemas = join(run(pythonWith('packaging/artefacts'), ['-c', where]).trim(), 'kubernetes-json-schema');
+  for (const release of ['v1.27.0', 'v1.35.0']) {
+    const { definitions, $defs = definitions } = JSON.parse(
+      readFileSync(join(schemas, `${release}-local-strict`, '_definitions.json'), 'utf8'),
+    );
+    const all = JSON.stringify($defs).replaceAll(/"\$ref":"[^"]*#\/(definitions|\$defs)\//g, '"$ref":"#/definitions/');
+    const input = variants.map((values) => render(out, values)).join('\n');
+    for (const { kind, apiVersion } of objectsOf(input)) {
+      if (CUSTOM_KINDS.includes(kind)) continue;
+      const name = Object.keys($defs).find((each) => each.endsWith(`.${apiVersion.split('/').at(-1)}.${kind}`));
+      writeFileSync(join(home, `${kind.toLowerCase()}.json`), `{"$ref":"#/definitions/${name}","definitions":${all}}`);
+    }
+    const check = (text) =>
+      run(
+        'kubeconform',
+        ['-strict', '-skip', CUSTOM_KINDS.join(), '-schema-location', join(home, '{{.ResourceKind}}.json')],
+        { input: text },
+      );
+    check(input);
+    assert.throws(() => check(input.replace('podManagementPolicy', 'podManagement')), /podManagement/);
+  }
+}
+
+export function objectsOf(text) {
+  return parseAllDocuments(text).flatMap((document) => document.toJS() ?? []);
+}

@@ -1,0 +1,317 @@
+/**
+ * `npm run test:compat -- embedded`: tests the published package. The `npm pack` tarball is installed into an empty
+ * project without running scripts. The examples of docs/quick-start-node.md and docs/testing.md then run verbatim,
+ * along with the tests in `project/`: vitest, jest, node:test, TypeScript, `npx samsa-kafka`. Node 22 and 24 each get a fresh
+ * install.
+ *
+ *   --short    leaves out Node 22, the oldest module resolution, and half of the suites of 100 tests
+ */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { connect as connectTls } from 'node:tls';
+import { parseArgs } from 'node:util';
+import { ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
+import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../../harness/tools.mjs';
+
+const { values: options } = parseArgs({ options: { short: { type: 'boolean', default: false } } });
+const tools = folder('packaging/embedded', 'node_modules');
+/** The directory that contains the repository's own development tools. */
+const ownTools = join(root, 'node_modules');
+/** The test project's dependencies other than Samsa. */
+const beside = ['@types', 'jest', 'kafkajs', 'typescript', 'undici-types'];
+const MAX_TARBALL_BYTES = 5_000_000;
+const MAX_FILES = 300;
+const MAX_PACKAGES = 30;
+
+ensureInstalled();
+const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
+/**
+ * The location of the npm installation that started this run. The same npm is used with every Node version under test.
+ */
+const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
+let tarball;
+let failed = 0;
+try {
+  await scenario('npm pack: the tarball has the expected contents and size', pack);
+  await scenario(
+    'npm install: succeeds in an empty project with install scripts disabled and the engines check enabled',
+    install,
+  );
+  await scenario('docs/quick-start-node.md: the example passes with vitest', () =>
+    runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest),
+  );
+  await scenario('docs/testing.md: greetings.test.js passes with jest', () =>
+    runExample('docs/testing.md', 'greetings.test.js', jest),
+  );
+  await scenario('docs/testing.md: billing.test.mjs passes with vitest', () =>
+    runExample('docs/testing.md', 'billing.test.mjs', vitest),
+  );
+  for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
+    await scenario(`docs/testing.md: ${file} passes with node:test`, () =>
+      runExample('docs/testing.md', file, nodeTest),
+    );
+  }
+  for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) => /\.test\.[cm]js$/.test(name))) {
+    await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
+  }
+  for (const moduleResolution of ['node16', 'bundler', ...(options.short ? [] : ['node10'])]) {
+    await scenario(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
+  }
+  await scenario('worker threads, HTTP, fake timers and OpenTelemetry work in a CommonJS jest project', () => {
+    jest(join('jest', 'package.test.js'));
+  });
+  for (const [runner, runIt, ending, short] of [
+    ['vitest', vitest, 'mjs', 'hundred-kafkajs'],
+    ['jest', jest, 'js', 'hundred'],
+  ]) {
+    for (const suite of options.short ? [short] : ['hundred', 'hundred-kafkajs']) {
+      const file = join(runner, `${suite}.test.${ending}`);
+      await scenario(`${file}: 100 tests pass when the broker is reset before each one`, () => runHundred(runIt, file));
+    }
+  }
+  await scenario('npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () =>
+    npxStart(project, 'npx', [], process.env),
+  );
+  if (!options.short) await onOtherNode('22', () => nodeOfPackage('harness/node/22'));
+  await onOtherNode('24', newestLtsNode);
+} finally {
+  rmSync(project, { recursive: true, force: true });
+}
+process.exitCode = failed === 0 ? 0 : 1;
+
+async function scenario(name, work) {
+  try {
+    const note = await work();
+    console.log(`ok ${name}${note === undefined ? '' : ` (${note})`}`);
+  } catch (error) {
+    failed += 1;
+    console.log(`not ok ${name}: ${String(error?.stack ?? error).replaceAll('\n', ' | ')}`);
+  }
+}
+
+/** Packs a copy of the repository, because packing writes type declarations that would interfere with other suites. */
+function pack() {
+  const clone = join(project, 'clone');
+  mkdirSync(clone);
+  const files = ['LICENSE', 'README.md', 'CHANGELOG.md', 'package.json', 'package-lock.json', 'tsconfig.json'];
+  for (const name of [...files, 'CONTRIBUTING.md', 'console', 'dist', 'docs', 'protocol', 'scripts', 'src']) {
+    cpSync(join(root, name), join(clone, name), { recursive: true });
+  }
+  symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
+  const [packed] = JSON.parse(
+    run('npm', ['pack', '--json', '--silent', '--pack-destination', project], { cwd: clone }).replace(/^[^[]*/, ''),
+  );
+  const paths = packed.files.map(({ path }) => path);
+  const linked = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=\]\()[^)#:]+(?=[)#])/g);
+  for (const path of linked) assert.ok(paths.includes(path), `the README links to ${path}, which is not packed`);
+  const stray = paths.filter(
+    (path) =>
+      !linked.includes(path) &&
+      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|br|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
+        path,
+      ),
+  );
+  assert.deepEqual(stray, []);
+  for (const path of ['dist/samsa-worker.js', 'dist/samsa-sandbox.js', 'dist/console/index.html'])
+    assert.ok(paths.includes(path));
+  assert.ok(packed.size < MAX_TARBALL_BYTES, `the tarball has ${packed.size} bytes`);
+  assert.ok(paths.length <= MAX_FILES, `the tarball has ${paths.length} files`);
+  rmSync(clone, { recursive: true });
+  tarball = join(project, packed.filename);
+  return `${packed.size} bytes, ${paths.length} files`;
+}
+
+function install() {
+  writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
+  const options = ['--ignore-scripts', '--engine-strict', '--no-audit', '--no-fund'];
+  inProject('npm', ['install', ...options, tarball]);
+  const { packages } = JSON.parse(readFileSync(join(project, 'node_modules', '.package-lock.json'), 'utf8'));
+  const names = Object.keys(packages);
+  assert.ok(names.length <= MAX_PACKAGES, names.join(' '));
+  const withScripts = names.filter((name) => packages[name].hasInstallScript);
+  assert.deepEqual(withScripts, []);
+  npmInstall('packaging/embedded');
+  furnish(project);
+  return `${names.length} packages`;
+}
+
+/** Adds the test files and the dependencies other than Samsa to a project. */
+function furnish(directory) {
+  for (const name of beside) symlinkSync(join(tools, name), join(directory, 'node_modules', name));
+  for (const name of ['vitest', '@opentelemetry'])
+    symlinkSync(join(ownTools, name), join(directory, 'node_modules', name));
+  cpSync(folder('packaging/embedded', 'project'), directory, { recursive: true });
+}
+
+/**
+ * Does a fresh install with the given Node, with install scripts enabled but no compiler or Python available. Then runs
+ * the examples and the CLI.
+ */
+async function onOtherNode(name, binary) {
+  const directory = mkdtempSync(join(tmpdir(), `samsa-node-${name}-`));
+  try {
+    const node = binary();
+    const PATH = join(directory, 'bin');
+    mkdirSync(PATH);
+    symlinkSync(node, join(PATH, 'node'));
+    symlinkSync('/bin/sh', join(PATH, 'sh'));
+    const env = { ...environment(), PATH };
+    const there = (...args) => runIn(directory, node, args, env);
+    await scenario(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
+      // Copy the lockfile too, so that npm does not have to resolve the dependency versions again.
+      for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
+        cpSync(join(project, name), join(directory, name));
+      }
+      there(join(npm, 'npm-cli.js'), 'install', '--engine-strict', '--no-audit', '--no-fund', '--prefer-offline');
+      furnish(directory);
+      cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
+    });
+    await scenario(`Node ${name}: the documented jest example and the dependency-free tests pass`, () => {
+      there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
+      there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
+    });
+    await scenario(`Node ${name}: npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM`, () =>
+      npxStart(directory, node, [join(npm, 'npx-cli.js')], env),
+    );
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Runs the code example on a documentation page whose first line is a comment containing the given file name. */
+function runExample(page, file, runIt) {
+  const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
+  const found = [...blocks].filter(([, , name]) => name === file);
+  assert.equal(found.length, 1, `${page} has ${found.length} examples that begin with // ${file}`);
+  writeFileSync(join(project, file), found[0][1]);
+  runIt(file);
+}
+
+function vitest(file) {
+  return node([join(ownTools, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=60000', '--hookTimeout=60000', file]);
+}
+
+function jest(file) {
+  // Raise the test timeout, because the default of 5 s is too short on a busy machine. Select the test by path, because
+  // a plain file name is treated as a pattern and could also match folder names.
+  const options = ['--testTimeout', '60000', '--rootDir', project, '--runTestsByPath', file];
+  return node([join(tools, 'jest', 'bin', 'jest.js'), ...options]);
+}
+
+function nodeTest(file, binary = process.execPath) {
+  inProject(binary, ['--test', file]);
+}
+
+function compile(moduleResolution) {
+  const [module, files] = {
+    node16: ['node16', ['types.mts', 'types.cts']],
+    // `bundler` module resolution does not support `import … = require`.
+    bundler: ['esnext', ['types.mts']],
+    // This module resolution mode predates `exports`, but is still common in ts-jest projects.
+    node10: ['commonjs', ['types.cts']],
+  }[moduleResolution];
+  const compilerOptions = {
+    ...{ strict: true, noEmit: true, exactOptionalPropertyTypes: true, skipLibCheck: false, target: 'es2022' },
+    ...{ types: ['node'], module, moduleResolution },
+  };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
+  // The newest compiler is much faster, but no longer supports node10.
+  node([join(moduleResolution === 'node10' ? tools : ownTools, 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.json']);
+}
+
+function runHundred(runIt, file) {
+  const { stdout, stderr } = runIt(file);
+  assert.match(stdout + stderr, /100 passed/);
+}
+
+async function npxStart(directory, command, before, env) {
+  const data = join(directory, 'data');
+  mkdirSync(data);
+  // Uses a Java keystore, to exercise the packages that parse it.
+  cpSync(join(root, 'test', 'golden', 'keystores', 'rsa.jks'), join(directory, 'rsa.jks'));
+  const settings = {
+    listeners: 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
+    'http.listeners': 'http://127.0.0.1:0',
+    'log.dirs': data,
+    'ssl.keystore.type': 'JKS',
+    'ssl.keystore.location': join(directory, 'rsa.jks'),
+    'ssl.keystore.password': 'changeit',
+    'ssl.key.password': 'keypass',
+  };
+  const set = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
+  const args = [...before, '--no-install', 'samsa-kafka', 'start', ...set];
+  const child = spawn(command, args, { cwd: directory, env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+  const ended = new Promise((resolve) => child.once('close', resolve));
+  const lines = [];
+  const timer = setTimeout(() => process.kill(-child.pid, 'SIGKILL'), 90_000);
+  try {
+    const [address, tlsPort] = await new Promise((resolve, reject) => {
+      const look = (line) => {
+        lines.push(line);
+        const [, http] = /(http:\/\/127\.0\.0\.1:\d+)/.exec(line) ?? [];
+        const tls = lines.map((each) => /SSL:\/\/127\.0\.0\.1:([1-9]\d*)/.exec(each)?.[1]).find(Boolean);
+        if (http !== undefined) resolve([http, Number(tls)]);
+      };
+      for (const stream of [child.stdout, child.stderr]) createInterface({ input: stream }).on('line', look);
+      ended.then(() => reject(new Error(`it ended: ${lines.join(' | ')}`)));
+    });
+    const produced = await fetch(`${address}/produce`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ topic: 't', value: 'v' }),
+    });
+    assert.equal(produced.status, 200);
+    assert.equal(await commonName(tlsPort), 'broker');
+    process.kill(-child.pid, 'SIGTERM');
+    await ended;
+    assert.ok(existsSync(join(data, '.kafka_cleanshutdown')), `no clean stop: ${lines.join(' | ')}`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The common name of the certificate that a listener presents. */
+function commonName(port) {
+  return new Promise((resolve, reject) => {
+    const socket = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
+      resolve(socket.getPeerCertificate().subject.CN);
+      socket.destroy();
+    });
+    socket.once('error', reject);
+  });
+}
+
+function node(args) {
+  return inProject(process.execPath, args);
+}
+
+function inProject(command, args) {
+  return runIn(project, command, args, environment());
+}
+
+function environment() {
+  return { ...process.env, FORCE_COLOR: '0', NODE_NO_WARNINGS: '1' };
+}
+
+/** Runs a command in `cwd`. If the command fails, throws an error that includes its output. */
+function runIn(cwd, command, args, env) {
+  const done = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 120_000, env });
+  if (done.error !== undefined) throw done.error;
+  if (done.status !== 0)
+    throw new Error(`${command} ${args.join(' ')} failed:\n${done.stdout}\n${done.stderr}`.slice(-4000));
+  return done;
+}

@@ -1,0 +1,117 @@
+/**
+ * Runs every code block of the README and two quick starts in order, in a copy of the clone, as a newcomer would.
+ * Only the ports are changed. The clone has an awkward path, and the shell has an application's variables.
+ * Prints `ok PAGE` or `not ok PAGE: why`.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { ensureInstalled, root } from '../../scripts/bootstrap.mjs';
+import { freePort } from '../harness/ports.mjs';
+import { until } from '../harness/scenarios.mjs';
+import { run } from '../harness/tools.mjs';
+
+/**
+ * The output expected from each page. There is one expected string for each way of using the broker that the page
+ * documents.
+ */
+const pages = {
+  'README.md': ['pass 1', 'en says Hello', '"value":"Hello"'],
+  'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
+  'docs/quick-start-node.md': ['1 passed'],
+};
+/** npm contacts the registry only for packages that are not cached. */
+const quickNpm = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
+/** Variables that applications use for themselves. */
+const clutter = {
+  KAFKA_HOST: 'localhost',
+  KAFKA_TLS_ENABLED: 'false',
+  KAFKA_COMPRESSION_TYPE: 'none',
+  CLUSTER_ID: 'dev',
+};
+const startLimitMs = 120_000;
+const pageLimitMs = 400_000;
+
+ensureInstalled();
+const home = mkdtempSync(join(tmpdir(), 'samsa-first-steps-'));
+try {
+  const clone = cloneInto(home);
+  for (const [page, printed] of Object.entries(pages)) {
+    try {
+      await follow(page, clone, printed);
+      console.log(`ok ${page}`);
+    } catch (error) {
+      console.log(`not ok ${page}: ${String(error?.stack ?? error).replaceAll('\n', ' | ')}`);
+      process.exitCode = 1;
+    }
+    rmSync(join(clone, 'samsa-data'), { recursive: true, force: true });
+  }
+} finally {
+  rmSync(home, { recursive: true, force: true });
+}
+
+/** Copies the repository without its build output, which the first `npm start` creates. */
+function cloneInto(folder) {
+  const clone = join(folder, 'OneDrive - Example, Inc', 'Zoë (work)', 'samsa');
+  for (const file of run('git', ['ls-files', '-co', '--exclude-standard', '-z']).split('\0').filter(Boolean)) {
+    mkdirSync(dirname(join(clone, file)), { recursive: true });
+    cpSync(join(root, file), join(clone, file));
+  }
+  symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
+  return clone;
+}
+
+async function follow(page, clone, printed) {
+  const [port, httpPort] = [await freePort(), await freePort()];
+  const env = {
+    ...process.env,
+    ...quickNpm,
+    ...clutter,
+    SAMSA_HTTP_LISTENERS: `http://localhost:${httpPort}`,
+    SAMSA_BOOTSTRAP_SERVER: `localhost:${port}`,
+  };
+  const text = readFileSync(join(clone, page), 'utf8')
+    // Where a page installs the published package, test this commit instead.
+    .replace(/^(npm install .*)samsa-kafka$/m, `$1"./$(npm pack --silent '${clone}' | tail -n 1)"`)
+    .replaceAll(':9092', `:${port}`)
+    .replaceAll(':8082', `:${httpPort}`);
+  const blocks = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
+  const paste = () => {
+    const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language, block))].join('\n');
+    const done = spawnSync('bash', ['-c', script], { cwd: clone, env, encoding: 'utf8', timeout: pageLimitMs });
+    if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
+    for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
+  };
+  if (page === 'docs/quick-start-node.md') return paste();
+  // The README's first code block also contains `npm test`. It is skipped here, because CI runs it anyway.
+  const [, , start] = blocks.shift();
+  const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
+  // Where a page starts the published package, `npm start` runs this commit instead.
+  if (![expected, 'npx samsa-kafka\n'].includes(start.replaceAll(/ +#.*/g, '')))
+    throw new Error(`the first block is ${start}`);
+  // Start the broker in its own process group, so that it can be killed together with all of its child processes.
+  const broker = spawn('npm', ['start', '--', '--port', String(port)], {
+    cwd: clone,
+    env,
+    stdio: 'ignore',
+    detached: true,
+  });
+  try {
+    const isReady = async () => (await fetch(`http://localhost:${httpPort}/ready`).catch(() => null))?.ok === true;
+    await until('npm start to be ready', isReady, startLimitMs);
+    paste();
+  } finally {
+    process.kill(-broker.pid, 'SIGKILL');
+  }
+}
+
+/** Converts a code block to shell commands. A JavaScript block is saved to the file named in its first line. */
+function pasted(language, block) {
+  if (language === 'text') return ''; // sample output
+  if (language === 'sh')
+    return `echo ${JSON.stringify(`--- ${block.split('\n')[0].replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;
+  const name = /^\/\/ (\S+)\n/.exec(block)?.[1];
+  if (language !== 'js' || name === undefined) throw new Error(`a block of ${language} has no file's name: ${block}`);
+  return `cat > ${name} <<'END OF BLOCK'\n${block}END OF BLOCK`;
+}

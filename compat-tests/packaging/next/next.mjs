@@ -1,0 +1,67 @@
+/** `npm run test:compat -- next`: builds a Next.js app that uses `samsa-kafka/queue`, without configuration, and runs a job. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
+import { startSamsa } from '../../harness/broker.mjs';
+import { freePort } from '../../harness/ports.mjs';
+import { step, until } from '../../harness/scenarios.mjs';
+import { folder, npmInstall, run } from '../../harness/tools.mjs';
+
+ensureInstalled();
+await ensureBuilt();
+npmInstall('packaging/next');
+const project = mkdtempSync(join(tmpdir(), 'samsa-next-'));
+const broker = await startSamsa();
+const next = join(project, 'node_modules', 'next', 'dist', 'bin', 'next');
+const options = { cwd: project, env: { ...process.env, BROKERS: broker.address, NEXT_TELEMETRY_DISABLED: '1' } };
+
+/**
+ * Installs the package together with its native dependencies. They are included on purpose, because the build would
+ * fail if the bundler tried to bundle them.
+ */
+function install() {
+  cpSync(folder('packaging/next', 'app'), project, { recursive: true });
+  for (const name of ['package.json', 'node_modules']) {
+    cpSync(folder('packaging/next', name), join(project, name), { recursive: true });
+  }
+  for (const name of ['package.json', 'dist']) {
+    cpSync(join(root, name), join(project, 'node_modules', 'samsa-kafka', name), { recursive: true });
+  }
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
+  for (const [path, { dev }] of Object.entries(packages)) {
+    if (path === '' || dev || !existsSync(join(root, path))) continue;
+    cpSync(join(root, path), join(project, path), { recursive: true });
+  }
+}
+
+async function buildAndRun(bundler) {
+  assert.doesNotMatch(run(process.execPath, [next, 'build', `--${bundler}`], options), /warning/i);
+  const port = await freePort();
+  const server = spawn(process.execPath, [next, 'start', '-H', '127.0.0.1', '-p', port], {
+    ...options,
+    stdio: 'inherit',
+  });
+  const exited = once(server, 'exit');
+  try {
+    const request = { method: 'POST', body: JSON.stringify({ bundler }) };
+    const post = () => fetch(`http://127.0.0.1:${port}/jobs`, request).catch(() => undefined);
+    assert.equal(await (await until('the server', post)).text(), request.body);
+  } finally {
+    server.kill('SIGKILL');
+    await exited;
+  }
+}
+
+try {
+  install();
+  for (const bundler of ['turbopack', 'webpack']) {
+    await step(`next build --${bundler}: a route handler adds and processes a job`, () => buildAndRun(bundler));
+  }
+} finally {
+  await broker.stop();
+  rmSync(project, { recursive: true });
+}
