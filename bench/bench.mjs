@@ -17,7 +17,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../scripts/bootstrap.mjs';
+import { root } from '../scripts/project.mjs';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -36,8 +36,6 @@ const { values: options, positionals } = parseArgs({
   },
 });
 
-ensureInstalled();
-await ensureBuilt();
 const { loadScenarios } = await import('./support/scenarios.mjs');
 const { runScenario } = await import('./support/runner.mjs');
 const { describeRun, readResults, writeResults } = await import('./support/results.mjs');

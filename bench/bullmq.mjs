@@ -16,11 +16,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { startSamsa } from '../compat-tests/harness/broker.mjs';
-import { freePort } from '../compat-tests/harness/ports.mjs';
-import { until } from '../compat-tests/harness/scenarios.mjs';
-import { folder, npmInstall } from '../compat-tests/harness/tools.mjs';
-import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
+import { startSamsa } from '../compat-tests/harness/broker.ts';
+import { folder, npmInstall } from '../compat-tests/harness/install.ts';
+import { freePort } from '../compat-tests/harness/ports.ts';
+import { until } from '../compat-tests/harness/wait.ts';
 import { cpuSeconds, residentMb } from './support/proc.mjs';
 
 const { values: options } = parseArgs({
@@ -60,7 +59,7 @@ const job = () => ({
  */
 const SYSTEMS = {
   async samsa({ settings }) {
-    const { queue } = await import('../dist/queue/index.js');
+    const { queue } = await import('samsa-kafka/queue');
     const broker = await startSamsa({ under: options.folder, settings });
     const open = (name) => {
       const jobs = queue(name, { brokers: broker.address });
@@ -193,8 +192,6 @@ async function pickup({ open }) {
   return { 'pickup p50, ms': percentile(0.5), 'pickup p99, ms': percentile(0.99) };
 }
 
-ensureInstalled();
-await ensureBuilt();
 for (const name of options.modes.split(',')) {
   const mode = MODES[name];
   const table = {};

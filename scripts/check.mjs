@@ -15,6 +15,10 @@ const checks = {
 };
 
 ensureInstalled();
+await import('./typescript.mjs');
+const { npmInstall } = await import('../compat-tests/harness/install.ts');
+// The suites and benchmarks are checked against the types of their own libraries.
+for (const path of ['.', '../bench/bullmq']) npmInstall(path);
 const refreshed = refreshIndexes();
 if (refreshed.length > 0) console.log(`\n${refreshed.join(', ')}: updated, to be committed`);
 const failed = Object.entries(checks).filter(([name, [bin, ...args]]) => {

@@ -4,8 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { nodeOfPackage } from '../compat-tests/harness/tools.mjs';
-import { root } from './bootstrap.mjs';
+import { ensureInstalled, root } from './bootstrap.mjs';
 
 /** Small test files, each covering a part of Node that has changed or may change between versions. */
 const tests = [
@@ -34,5 +33,8 @@ const tests = [
 ];
 
 const args = [join(root, 'scripts', 'test.mjs'), ...tests];
-const { status } = spawnSync(nodeOfPackage('harness/node/newest'), args, { cwd: root, stdio: 'inherit' });
+ensureInstalled();
+await import('./typescript.mjs');
+const { installNode } = await import('../compat-tests/harness/install.ts');
+const { status } = spawnSync(installNode('newest'), args, { cwd: root, stdio: 'inherit' });
 process.exitCode = status ?? 1;

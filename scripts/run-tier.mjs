@@ -17,8 +17,6 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statS
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { parsed } from '../compat-tests/suites.mjs';
-import { ensureBuilt, ensureInstalled } from './bootstrap.mjs';
 import { root, stop } from './project.mjs';
 import { inShard, tiers } from './tiers.mjs';
 
@@ -54,8 +52,6 @@ if (options.list) {
   const width = Math.max(...jobs.map(({ name }) => name.length));
   for (const { name, command } of jobs) console.log(`${name.padEnd(width)}  ${command}`);
 } else {
-  ensureInstalled();
-  await ensureBuilt();
   mkdirSync(directory, { recursive: true });
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
   const { passed, failed, skipped } = await runAll();
@@ -120,6 +116,16 @@ async function run(command, log) {
   if (ended !== undefined) return ended[0] === 0 ? undefined : (ended[1] ?? `exit code ${ended[0]}`);
   await killTree(child.pid);
   return interruption.signal.aborted ? 'interrupted' : 'timed out';
+}
+
+/** Splits a line of the form `NAME=value … argument …` into environment variables and arguments. */
+function parsed(line) {
+  const words = line.split(' ').filter(Boolean);
+  const isVariable = (word) => /^[A-Z_]+=/.test(word);
+  return {
+    environment: Object.fromEntries(words.filter(isVariable).map((word) => word.split(/=(.*)/s, 2))),
+    args: words.filter((word) => !isVariable(word)),
+  };
 }
 
 /** Stops a process and its descendants, some of which have process groups of their own. */

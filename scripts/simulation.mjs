@@ -11,7 +11,6 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { nodeOfPackage } from '../compat-tests/harness/tools.mjs';
 import { ensureInstalled, root } from './bootstrap.mjs';
 import { reportCoverage } from './recovery-coverage.mjs';
 import { simulations } from './simulations.mjs';
@@ -39,6 +38,8 @@ if (!Object.hasOwn(simulations, kind)) {
   process.exit(1);
 }
 ensureInstalled();
+await import('./typescript.mjs');
+const { installNode } = await import('../compat-tests/harness/install.ts');
 const { build } = await import('esbuild');
 const directory = join(root, '.cache', 'simulation');
 const outfile = join(directory, 'simulate.mjs');
@@ -60,7 +61,7 @@ const coverage = values.coverage
 /** The maximum number of seeds per OS process, which bounds any memory that killed brokers leave behind. */
 const SEEDS_A_PROCESS = 250;
 /** On the newest Node, with a large young generation, simulations take half as long as on Node 20. */
-const node = nodeOfPackage('harness/node/newest');
+const node = installNode('newest');
 const V8_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;

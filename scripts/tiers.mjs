@@ -1,5 +1,5 @@
 /** The jobs of `npm run test:release` and `npm run test:nightly` (ADR 0148). */
-import { suites } from '../compat-tests/suites.mjs';
+import { suites } from '../compat-tests/suites.ts';
 import { simulations } from './simulations.mjs';
 
 /** The disk profiles (`test/support/disk-profiles/profiles.ts`). */
@@ -7,13 +7,15 @@ const DISKS = ['windows', 'case-insensitive'];
 /** `npm test` and `npm run test:long` use lower seeds. */
 const FIRST_SEED = 1_000_000;
 
+const COMPAT = 'scripts/run.mjs compat-tests/harness/vitest/run.ts';
+
 /** A job that keeps all cores busy, or needs the machine to itself. */
 const alone = (name, command, needs) => ({ name, command, needs, isAlone: true });
 const simulation = (name, args) => alone(`simulation:${name}`, `scripts/simulation.mjs ${args}`);
 
 /**
  * A job's `command` has environment variables, a script and its arguments. `needs` and `isAlone` are as in
- * `compat-tests/suites.mjs`. A job that takes longer than `limitMinutes` counts as hung.
+ * `compat-tests/suites.ts`. A job that takes longer than `limitMinutes` counts as hung.
  */
 export const tiers = {
   /** Every suite and simulation in a short form, with fixed seeds. */
@@ -23,7 +25,7 @@ export const tiers = {
     jobs: [
       alone('gate:check', 'scripts/check.mjs'),
       alone('gate:test', 'scripts/test.mjs'),
-      alone('gate:compat', 'compat-tests/run.mjs'),
+      alone('gate:compat', COMPAT),
       alone('long', 'scripts/test.mjs --long'),
       alone('newest-node', 'scripts/newest-node.mjs'),
       alone('fuzz', `FUZZ_SEED=${FIRST_SEED} FUZZ_SECONDS=3 scripts/fuzz.mjs`),
@@ -38,7 +40,7 @@ export const tiers = {
         .filter(([, { tier }]) => tier === 'nightly')
         .map(([name, { needs, isAlone = false }]) => ({
           name: `compat:${name}`,
-          command: `compat-tests/run.mjs ${name} --short`,
+          command: `${COMPAT} ${name} --short`,
           needs,
           isAlone,
         })),
@@ -60,7 +62,7 @@ export const tiers = {
       ]),
       ...Object.entries(suites)
         .filter(([, { tier, short }]) => tier === 'nightly' || short !== undefined)
-        .map(([name, { needs }]) => alone(`compat:${name}`, `compat-tests/run.mjs ${name} --full`, needs)),
+        .map(([name, { needs }]) => alone(`compat:${name}`, `${COMPAT} ${name} --full`, needs)),
     ],
   },
 };

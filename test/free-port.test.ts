@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../compat-tests/harness/ports.mjs';
+import { freePort } from '../compat-tests/harness/ports.ts';
 
-const MODULE = new URL('../compat-tests/harness/ports.mjs', import.meta.url).href;
+const MODULE = new URL('../compat-tests/harness/ports.ts', import.meta.url).href;
 
 const only = (port: number) => ({ from: port, below: port + 1 });
 

@@ -17,7 +17,7 @@ test('new clusters use the highest metadata.version of the Kafka release that Sa
 });
 
 test('the compatibility suites use only Apache Kafka jars from the tracked release', () => {
-  const poms = ['clients/java/pom.xml', 'features/transactions/streams.pom.xml'].map((path) =>
+  const poms = ['harness/java/pom.xml', 'features/transactions/streams.pom.xml'].map((path) =>
     readFileSync(join(root, 'compat-tests', path), 'utf8'),
   );
   const kafkas = /<groupId>org\.apache\.kafka<\/groupId>\s*<artifactId>.*<\/artifactId>\s*<version>(.*)<\/version>/g;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { suites } from '../compat-tests/suites.mjs';
+import { suites } from '../compat-tests/suites.ts';
 import { inShard, tiers } from '../scripts/tiers.mjs';
 
 const root = join(import.meta.dirname, '..');
@@ -19,7 +19,7 @@ test('every compatibility suite has a tier', () => {
 test('a suite runs at night, unless the gate runs all of it', () => {
   const onlyInGate = Object.entries(suites).filter(([name]) => !jobs.includes(`compat:${name}`));
   expect(onlyInGate.filter(([, { tier, short }]) => tier !== 'gate' || short !== undefined)).toEqual([]);
-  expect(tiers.nightly.jobs.map(({ command }) => command)).toContain('compat-tests/run.mjs faults --full');
+  expect(tiers.nightly.jobs.map(({ command }) => command)).toContain('scripts/run.mjs compat-tests/harness/vitest/run.ts faults --full');
 });
 
 test('the release tier has the steps of the gate, and a short form of every other nightly job', () => {

@@ -3,7 +3,7 @@
  * records.
  */
 import { browser } from '../../compat-tests/features/console/browser.mjs';
-import { startSamsaWithHttp } from '../../compat-tests/harness/http-broker.mjs';
+import { startSamsaWithHttp } from '../../compat-tests/harness/broker.ts';
 
 const attempts = 8;
 

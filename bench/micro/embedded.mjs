@@ -5,11 +5,8 @@
  * prints the time from `startCluster` until three replicas have a record instead.
  */
 import kafkajs from 'kafkajs';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 
-ensureInstalled();
-await ensureBuilt();
-const { startBroker, startCluster } = await import('../../dist/index.js');
+const { startBroker, startCluster } = await import('samsa-kafka');
 
 const TESTS = 100;
 

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import autocannon from 'autocannon';
 import { paced } from '../../compat-tests/features/http/paced.mjs';
-import { startSamsaWithHttp } from '../../compat-tests/harness/http-broker.mjs';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { startSamsaWithHttp } from '../../compat-tests/harness/broker.ts';
 import { median } from './internals.mjs';
 
 const batch = 100;
@@ -14,10 +13,8 @@ const binaryPerSecond = 500;
 const binaryS = Math.ceil(loadS / 3);
 const latencyRounds = 3;
 
-ensureInstalled();
-await ensureBuilt();
-const { Raw } = await import('../../compat-tests/harness/raw.mjs');
-const { buildBatch } = await import('../../dist/protocol/index.js');
+const { Raw } = await import('../../compat-tests/harness/raw/connection.ts');
+const { buildBatch } = await import('samsa-kafka/protocol');
 
 const broker = await startSamsaWithHttp();
 const { url } = broker;

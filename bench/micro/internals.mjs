@@ -1,7 +1,7 @@
 /** Bundles the broker's sources into one module that plain Node can import. Worker thread code comes from `dist/`. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
+import { root } from '../../scripts/project.mjs';
 
 /** @returns the bundle's path, for use in a worker, and its exports */
 export async function internals() {

@@ -7,19 +7,16 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { startSamsa } from '../../compat-tests/harness/broker.mjs';
-import { startJavaProcess } from '../../compat-tests/harness/java-process.mjs';
-import { startKafka } from '../../compat-tests/harness/kafka.mjs';
-import { until } from '../../compat-tests/harness/scenarios.mjs';
-import { connectClassPath } from '../../compat-tests/harness/tools.mjs';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
+import { startKafka, startSamsa } from '../../compat-tests/harness/broker.ts';
+import { connectClassPath } from '../../compat-tests/harness/install.ts';
+import { startJavaProcess } from '../../compat-tests/harness/java/jvm.ts';
+import { until } from '../../compat-tests/harness/wait.ts';
+import { root } from '../../scripts/project.mjs';
 import { cpuSeconds } from '../support/proc.mjs';
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
-const { Raw } = await import('../../compat-tests/harness/raw.mjs');
-const { buildBatch } = await import('../../dist/protocol/index.js');
+const { Raw } = await import('../../compat-tests/harness/raw/connection.ts');
+const { buildBatch } = await import('samsa-kafka/protocol');
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const RECORDS_PER_BATCH = 100;

@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { root } from '../../scripts/bootstrap.mjs';
+import { root } from '../../scripts/project.mjs';
 
 const segments = Number(process.argv[2] ?? 200);
 const warmLookups = 2000;

@@ -1,6 +1,7 @@
 /** The longest time that any partition takes no writes when a node of three fails or is stopped. */
-import { startJavaService } from '../../compat-tests/harness/java-service.mjs';
-import { clusterClassPath } from '../../compat-tests/harness/tools.mjs';
+
+import { clusterClassPath } from '../../compat-tests/harness/install.ts';
+import { startJavaService } from '../../compat-tests/harness/java/jvm.ts';
 import { startCluster } from '../support/brokers.mjs';
 import { sleep } from '../support/sleep.mjs';
 

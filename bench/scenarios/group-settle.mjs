@@ -1,7 +1,7 @@
 /** The time from the last join until every member of a `consumer` protocol group has its share of the partitions. */
 import { installMembers, startMember, Watch } from '../../compat-tests/features/groups/members.mjs';
 import { RawMember } from '../../compat-tests/features/groups/raw-member.mjs';
-import { until } from '../../compat-tests/harness/scenarios.mjs';
+import { until } from '../../compat-tests/harness/wait.ts';
 
 const PARTITIONS = 12;
 const MEMBERS = 1000;

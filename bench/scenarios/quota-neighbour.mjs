@@ -1,9 +1,9 @@
 /** The flooding client ignores its throttle times. The flood without a quota shows what the quota prevents. */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../../compat-tests/harness/raw/connection.ts';
 import { framed } from '../../compat-tests/load/fairness/load.mjs';
-import { Raw } from '../../compat-tests/harness/raw.mjs';
-import { buildBatch } from '../../dist/protocol/index.js';
 import { sleep } from '../support/sleep.mjs';
 
 export default {

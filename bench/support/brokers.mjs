@@ -2,10 +2,9 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { startSamsa } from '../../compat-tests/harness/broker.mjs';
-import { startKafka } from '../../compat-tests/harness/kafka.mjs';
-import { Cluster } from '../../compat-tests/harness/nodes.mjs';
-import { tlsListener } from '../../compat-tests/harness/tls.mjs';
+import { startKafka, startSamsa } from '../../compat-tests/harness/broker.ts';
+import { Cluster } from '../../compat-tests/harness/cluster.ts';
+import { tlsListener } from '../../compat-tests/harness/tls.ts';
 import { Topics } from './topics.mjs';
 
 /** These settings make the broker remove deleted segments promptly, which frees their memory before the next run. */

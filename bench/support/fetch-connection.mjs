@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net';
 import { crc32c } from '@node-rs/crc32';
-import { codec, messageNamed, Writer } from '../../dist/protocol/index.js';
+import { codec, messageNamed, Writer } from 'samsa-kafka/protocol';
 import { offsetMark, positionOfMark } from './offset-marks.mjs';
 
 const FETCH_VERSION = 17;

@@ -1,6 +1,7 @@
 /** A child process that generates consumer load. Each of its connections repeatedly reads a log from the beginning. */
+
+import { Histogram } from '../../compat-tests/harness/histogram.ts';
 import { FetchConnection } from './fetch-connection.mjs';
-import { Histogram } from '../../compat-tests/harness/histogram.mjs';
 import { serveLoad } from './load-process.mjs';
 
 serveLoad(async (options) => {

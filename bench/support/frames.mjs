@@ -1,5 +1,5 @@
 /** Produce requests are encoded once and replayed, so sending them costs only system calls. */
-import { buildBatch, codec, messageNamed, Writer } from '../../dist/protocol/index.js';
+import { buildBatch, codec, messageNamed, Writer } from 'samsa-kafka/protocol';
 
 /** The version that the Kafka 4.3 Java client sends. It identifies topics by ID. */
 const PRODUCE_VERSION = 13;

@@ -1,6 +1,7 @@
 /** A classic group protocol consumer, with one connection to the coordinator and one for fetching. */
-import { Raw } from '../../compat-tests/harness/raw.mjs';
-import { Reader, Writer } from '../../dist/protocol/index.js';
+
+import { Reader, Writer } from 'samsa-kafka/protocol';
+import { Raw } from '../../compat-tests/harness/raw/connection.ts';
 import { FetchConnection } from './fetch-connection.mjs';
 import { sleep } from './sleep.mjs';
 

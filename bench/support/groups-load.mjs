@@ -2,8 +2,8 @@
  * Runs consumer groups in one process. `go` runs the scenario and returns the results: all members join and read all
  * records, one member leaves each group, and the remaining members read a second round of records.
  */
-import { Raw } from '../../compat-tests/harness/raw.mjs';
-import { until } from '../../compat-tests/harness/scenarios.mjs';
+import { Raw } from '../../compat-tests/harness/raw/connection.ts';
+import { until } from '../../compat-tests/harness/wait.ts';
 import { batchOf } from './frames.mjs';
 import { GroupMember } from './group-member.mjs';
 import { serveLoad } from './load-process.mjs';

@@ -1,8 +1,8 @@
 /** Scenarios that use Kafka's Java client as the producer, the consumer, or both. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { runTool, tool } from '../../compat-tests/clients/java/tools.mjs';
-import { benchClassPath } from '../../compat-tests/harness/tools.mjs';
+import { benchClassPath } from '../../compat-tests/harness/install.ts';
+import { runTool, tool } from '../../compat-tests/harness/java/run-tool.ts';
 import { holdMemory } from './held-memory.mjs';
 import { cpuSeconds, residentMb } from './proc.mjs';
 

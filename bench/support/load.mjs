@@ -4,7 +4,7 @@
  */
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
-import { Histogram } from '../../compat-tests/harness/histogram.mjs';
+import { Histogram } from '../../compat-tests/harness/histogram.ts';
 import { cpuSeconds, residentMb } from './proc.mjs';
 import { sleep } from './sleep.mjs';
 

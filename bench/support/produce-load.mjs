@@ -2,8 +2,9 @@
  * A child process that generates load by sending pre-encoded Produce requests. Each connection writes to its own set of
  * partitions.
  */
+
+import { Histogram } from '../../compat-tests/harness/histogram.ts';
 import { batchOf } from './frames.mjs';
-import { Histogram } from '../../compat-tests/harness/histogram.mjs';
 import { serveLoad } from './load-process.mjs';
 import { ProduceConnection } from './produce-connection.mjs';
 

@@ -1,5 +1,5 @@
 /** Scenarios whose load generator sends raw protocol requests instead of using a client library. */
-import { until } from '../../compat-tests/harness/scenarios.mjs';
+import { until } from '../../compat-tests/harness/wait.ts';
 import { holdMemory } from './held-memory.mjs';
 import { figuresOf, runLoads } from './load.mjs';
 

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import { dirname } from 'node:path';
-import { kafkaRelease } from '../../compat-tests/harness/tools.mjs';
-import { root } from '../../scripts/bootstrap.mjs';
+import { kafkaRelease } from '../../compat-tests/harness/install.ts';
+import { root } from '../../scripts/project.mjs';
 
 export function readResults(file) {
   return JSON.parse(readFileSync(file, 'utf8'));

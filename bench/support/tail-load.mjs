@@ -3,9 +3,10 @@
  * latency. The producer pauses while the consumer lags by more than `LAG_BYTES`, so the result is the rate at which the
  * broker can accept and deliver records at the same time.
  */
+
+import { Histogram } from '../../compat-tests/harness/histogram.ts';
 import { checksumOf, FetchConnection, verifyBatch } from './fetch-connection.mjs';
 import { batchOf } from './frames.mjs';
-import { Histogram } from '../../compat-tests/harness/histogram.mjs';
 import { serveLoad } from './load-process.mjs';
 import { ProduceConnection } from './produce-connection.mjs';
 

@@ -1,6 +1,6 @@
 /** Creates a broker's topics before a run, then counts their records and deletes them. */
-import { Raw } from '../../compat-tests/harness/raw.mjs';
-import { until } from '../../compat-tests/harness/scenarios.mjs';
+import { Raw } from '../../compat-tests/harness/raw/connection.ts';
+import { until } from '../../compat-tests/harness/wait.ts';
 
 const INVALID_REPLICATION_FACTOR = 38;
 const NOT_CONTROLLER = 41;

@@ -7,15 +7,12 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { runTool, tool } from '../clients/java/tools.mjs';
-import { startSamsa } from '../harness/broker.mjs';
-import { freePort } from '../harness/ports.mjs';
+import { startSamsa } from '../harness/broker.ts';
+import { runTool, tool } from '../harness/java/run-tool.ts';
+import { freePort } from '../harness/ports.ts';
 
 const limitMs = 60_000;
 
-ensureInstalled();
-await ensureBuilt();
 const controller = `127.0.0.1:${await freePort()}`;
 const files = mkdtempSync(join(tmpdir(), 'samsa-admin-tools-'));
 /** Keyed by node ID. Node 1 is the controller and is never stopped. */

@@ -11,12 +11,12 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { step, until } from '../harness/scenarios.mjs';
-import { clusterClassPath } from '../harness/tools.mjs';
-import { startToolbox } from '../comparison/tools/toolbox.mjs';
+import { root } from '../../scripts/project.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { startToolbox } from '../harness/java/toolbox.ts';
+import { step, until } from '../harness/wait.ts';
 
 const { values: options } = parseArgs({
   options: { kinds: { type: 'string', default: 'samsa,kafka' }, short: { type: 'boolean', default: false } },
@@ -24,8 +24,6 @@ const { values: options } = parseArgs({
 const limitMs = 180_000;
 const partitions = 20;
 
-ensureInstalled();
-await ensureBuilt();
 const classPath = clusterClassPath();
 for (const kind of options.kinds.split(',')) await run(kind);
 

@@ -11,18 +11,16 @@
  *   --only NAME,…   selects clients
  */
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { step } from '../harness/scenarios.mjs';
-import { startService } from '../harness/service.mjs';
-import { clusterClassPath, folder, goBuild, npmInstall, pythonWith } from '../harness/tools.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath, folder, goBuild, npmInstall, pythonWith } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { startService } from '../harness/service.ts';
+import { step } from '../harness/wait.ts';
 
 const programs = {
   librdkafka: () => [pythonWith('clients/librdkafka'), folder('clients/librdkafka', 'failover.py')],
   'franz-go': () => [goBuild('clients/franz-go'), 'failover'],
   kafkajs: () => {
-    npmInstall('clients/kafkajs');
     return [process.execPath, folder('clients/kafkajs', 'failover.mjs')];
   },
 };
@@ -37,8 +35,6 @@ const size = 3;
 const kinds = options.kind.split(',');
 const names = options.only.split(',');
 
-ensureInstalled();
-await ensureBuilt();
 const commands = names.map((name) => programs[name]());
 const cluster = new Cluster({ settings: ['offsets.topic.num.partitions=3'] });
 const services = new Map();

@@ -1,6 +1,6 @@
 /** Collects each broker's view of its partitions after a test failure. */
-import { buildBatch } from '../../dist/protocol/index.js';
-import { Raw } from '../harness/raw.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../harness/raw/connection.ts';
 
 const responseTimeoutMs = 2000;
 

@@ -12,12 +12,11 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { hasNamespaces, namespaces } from '../harness/namespaces.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { HANG_MS, STALL_MS } from '../harness/scenarios.mjs';
-import { clusterClassPath } from '../harness/tools.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { hasNamespaces, namespaces } from '../harness/namespaces.ts';
+import { HANG_MS, STALL_MS } from '../harness/wait.ts';
 
 const size = 3;
 const partitions = 12;
@@ -55,8 +54,6 @@ const { values: options } = parseArgs({
 const kinds = options.kind.split(',');
 const hasLimits = kinds.every((kind) => kind === 'samsa');
 
-ensureInstalled();
-await ensureBuilt();
 const cluster = new Cluster(hasNamespaces() ? { network: namespaces() } : {});
 let writer;
 let failed = 0;

@@ -14,10 +14,10 @@ import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { until } from '../harness/scenarios.mjs';
-import { startToolbox } from '../comparison/tools/toolbox.mjs';
+import { root } from '../../scripts/project.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { startToolbox } from '../harness/java/toolbox.ts';
+import { until } from '../harness/wait.ts';
 
 const fourNodes = ['broker,controller', 'broker,controller', 'controller', 'broker'];
 const singleNode = { roles: ['broker,controller'], replicas: '1' };
@@ -154,10 +154,8 @@ const adminProperties = join(files, 'admin.properties');
 // no controller is available.
 writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=16000\n');
 
-ensureInstalled();
-await ensureBuilt();
 // This module depends on the build output, so it is imported dynamically once the build has finished.
-const { Raw } = await import('../harness/raw.mjs');
+const { Raw } = await import('../harness/raw/connection.ts');
 const tools = startToolbox({ home: files });
 const rows = [];
 try {

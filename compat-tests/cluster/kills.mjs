@@ -10,11 +10,10 @@
  */
 import { cpSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { randomFrom } from '../harness/random.mjs';
-import { clusterClassPath } from '../harness/tools.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { randomFrom } from '../harness/random.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -31,8 +30,6 @@ const kinds = options.kind.split(',');
 const random = randomFrom(Number(options.seed));
 const counts = { kills: 0, atOnce: 0, all: 0, inStart: 0, inStop: 0, records: 0, batches: 0 };
 
-ensureInstalled();
-await ensureBuilt();
 const { compareReplicas } = await import('./replicas.mjs');
 const { diagnose } = await import('./diagnosis.mjs');
 const cluster = new Cluster({ settings: ['offsets.topic.num.partitions=3'] });

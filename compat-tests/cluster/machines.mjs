@@ -16,12 +16,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { generate } from 'selfsigned';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { hasNamespaces, namespaces } from '../harness/namespaces.mjs';
-import { Raw } from '../harness/raw.mjs';
-import { STALL_MS, step, until } from '../harness/scenarios.mjs';
-import { clusterClassPath } from '../harness/tools.mjs';
+import { root } from '../../scripts/project.mjs';
+import { clusterClassPath } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { hasNamespaces, namespaces } from '../harness/namespaces.ts';
+import { Raw } from '../harness/raw/connection.ts';
+import { STALL_MS, step, until } from '../harness/wait.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -36,8 +36,6 @@ const timeoutMs = 180_000;
 const leastBytes = 12 * 2 ** 20;
 const brokerResource = 4;
 
-ensureInstalled();
-await ensureBuilt();
 const data = mkdtempSync(join(tmpdir(), 'machines-'));
 const machines = [];
 

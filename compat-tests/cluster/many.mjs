@@ -5,11 +5,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { step } from '../harness/scenarios.mjs';
-import { clusterClassPath } from '../harness/tools.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath } from '../harness/install.ts';
+import { startJavaService } from '../harness/java/jvm.ts';
+import { step } from '../harness/wait.ts';
 
 const { values: options } = parseArgs({
   options: { brokers: { type: 'string', default: '12' }, partitions: { type: 'string', default: '1000' } },
@@ -19,8 +18,6 @@ const replicas = 3;
 const controllers = 3;
 const everyMs = 500;
 
-ensureInstalled();
-await ensureBuilt();
 const cluster = new Cluster({ settings: ['leader.imbalance.check.interval.seconds=2'] });
 let writer;
 try {

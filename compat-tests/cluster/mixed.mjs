@@ -15,14 +15,12 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startJavaService } from '../harness/java-service.mjs';
-import { quickJvm } from '../harness/jvm.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { Raw } from '../harness/raw.mjs';
-import { step, until } from '../harness/scenarios.mjs';
-import { clusterClassPath, folder, javaClassPath } from '../harness/tools.mjs';
-import { startToolbox } from '../comparison/tools/toolbox.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { clusterClassPath, folder, javaClassPath } from '../harness/install.ts';
+import { quickJvm, startJavaService } from '../harness/java/jvm.ts';
+import { startToolbox } from '../harness/java/toolbox.ts';
+import { Raw } from '../harness/raw/connection.ts';
+import { step, until } from '../harness/wait.ts';
 import { fromLevel, settings as guarded, upgrade } from './upgrade.mjs';
 
 const scenarios = {
@@ -74,8 +72,6 @@ const fewBrokers = [
 const everyMs = 5;
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 
-ensureInstalled();
-await ensureBuilt();
 const { compareReplicas } = await import('./replicas.mjs');
 const tools = startToolbox({});
 try {

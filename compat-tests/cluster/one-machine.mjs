@@ -9,19 +9,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { buildBatch } from '../../dist/protocol/index.js';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Raw } from '../harness/raw.mjs';
-import { step, until } from '../harness/scenarios.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { root } from '../../scripts/project.mjs';
+import { Raw } from '../harness/raw/connection.ts';
+import { step, until } from '../harness/wait.ts';
 
 const [unknownTopic, notLeader] = [3, 6];
 const main = join(root, 'dist', 'cli', 'main.js');
 const host = `127.${randomInt(1, 255)}.${randomInt(0, 256)}.${randomInt(1, 255)}`;
 const addressOf = (id) => `${host}:${9092 + 10 * (id - 1)}`;
 const data = mkdtempSync(join(tmpdir(), 'one-machine-'));
-
-ensureInstalled();
-await ensureBuilt();
 
 /** Represents the running `samsa start` process, with its log output and exit status. */
 class Nodes {

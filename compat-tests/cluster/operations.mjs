@@ -12,11 +12,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { Cluster } from '../harness/nodes.mjs';
-import { step, until } from '../harness/scenarios.mjs';
-import { featureRelease } from '../harness/tools.mjs';
-import { startToolbox } from '../comparison/tools/toolbox.mjs';
+import { root } from '../../scripts/project.mjs';
+import { Cluster } from '../harness/cluster.ts';
+import { featureRelease } from '../harness/install.ts';
+import { startToolbox } from '../harness/java/toolbox.ts';
+import { step, until } from '../harness/wait.ts';
 
 const { values: options } = parseArgs({ options: { brokers: { type: 'string', default: 'samsa,kafka' } } });
 const limitMs = 90_000;
@@ -30,8 +30,6 @@ const settings = [
   'replica.fetch.backoff.ms=100',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'samsa-operations-'));
 const tools = startToolbox({ home });
 /** The child processes of commands that are still running. */

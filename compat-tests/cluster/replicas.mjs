@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { batches } from '../../dist/protocol/index.js';
+import { batches } from 'samsa-kafka/protocol';
 
 /**
  * Compares the replicas of every replicated partition, and returns the batch count. The metadata log may still be

@@ -3,9 +3,9 @@
  * first replaced by a newer Apache Kafka or by Samsa, on their existing data directories.
  */
 import assert from 'node:assert/strict';
-import { Raw } from '../harness/raw.mjs';
-import { until } from '../harness/scenarios.mjs';
-import { featureRelease } from '../harness/tools.mjs';
+import { featureRelease } from '../harness/install.ts';
+import { Raw } from '../harness/raw/connection.ts';
+import { until } from '../harness/wait.ts';
 
 export const fromLevel = '4.3';
 /** Enables the authorizer. Nodes and clients are super users, so ACLs do not restrict them. */

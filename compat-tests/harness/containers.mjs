@@ -8,9 +8,9 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { aptInstall } from './chromium.mjs';
-import { until } from './scenarios.mjs';
-import { run } from './tools.mjs';
+import { aptInstall } from './chromium.ts';
+import { run } from './install.ts';
+import { until } from './wait.ts';
 
 export const IMAGE = 'localhost/samsa:latest';
 

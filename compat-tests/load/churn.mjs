@@ -8,13 +8,13 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Histogram } from '../harness/histogram.mjs';
-import { startSamsaWithHttp } from '../harness/http-broker.mjs';
-import { Raw } from '../harness/raw.mjs';
-import { RawProducer } from '../harness/raw-producer.mjs';
-import { isShort, STALL_MS, step, until } from '../harness/scenarios.mjs';
+import { startSamsaWithHttp } from '../harness/broker.ts';
+import { Histogram } from '../harness/histogram.ts';
+import { Raw } from '../harness/raw/connection.ts';
+import { RawProducer } from '../harness/raw/producer.ts';
+import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from '../harness/raw/streams-member.ts';
+import { isShort, STALL_MS, step, until } from '../harness/wait.ts';
 import { runSteadyLoad } from './steady-load.mjs';
-import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from '../harness/streams-member.mjs';
 
 const { values } = parseArgs({
   options: { minutes: { type: 'string', default: isShort ? '1' : '120' }, short: { type: 'boolean' } },

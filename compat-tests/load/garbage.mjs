@@ -6,10 +6,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { startBroker } from '../../dist/index.js';
-import { buildBatch } from '../../dist/protocol/index.js';
-import { Raw } from '../harness/raw.mjs';
-import { step } from '../harness/scenarios.mjs';
+import { startBroker } from 'samsa-kafka';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../harness/raw/connection.ts';
+import { step } from '../harness/wait.ts';
 
 /** With these flags, only `gc()` collects the old generation, and it has finished when the call returns. */
 const FLAGS = [

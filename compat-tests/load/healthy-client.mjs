@@ -1,7 +1,7 @@
 /** A well-behaved client whose latency shows whether other clients stall the broker. */
-import { buildBatch } from '../../dist/protocol/index.js';
-import { Raw } from '../harness/raw.mjs';
-import { fresh } from '../harness/scenarios.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../harness/raw/connection.ts';
+import { fresh } from '../harness/wait.ts';
 
 const warmUpRounds = 5;
 

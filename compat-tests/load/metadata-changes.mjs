@@ -6,20 +6,17 @@
  * Requires Linux, for /proc.
  */
 import { readFileSync } from 'node:fs';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startSamsa } from '../harness/broker.mjs';
-import { STALL_MS } from '../harness/scenarios.mjs';
+import { startSamsa } from '../harness/broker.ts';
+import { STALL_MS } from '../harness/wait.ts';
 
 const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 const responseTimeoutMs = 120_000;
 const ticksPerSecond = 100;
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
-const { buildBatch } = await import('../../dist/protocol/index.js');
-const { Raw } = await import('../harness/raw.mjs');
+const { buildBatch } = await import('samsa-kafka/protocol');
+const { Raw } = await import('../harness/raw/connection.ts');
 
 let failed = 0;
 let broker;

@@ -8,9 +8,8 @@
  * PARTITIONS=… sets the count. Also reports the creation time and the startup times. Requires Linux, for /proc.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { startSamsa } from '../harness/broker.mjs';
-import { fresh } from '../harness/scenarios.mjs';
+import { startSamsa } from '../harness/broker.ts';
+import { fresh } from '../harness/wait.ts';
 
 const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const partitionsATopic = 500;
@@ -24,11 +23,9 @@ const descriptorLimit = 4_096 + 100;
 const settleMs = 3_000;
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
-const { buildBatch } = await import('../../dist/protocol/index.js');
-const { Raw } = await import('../harness/raw.mjs');
+const { buildBatch } = await import('samsa-kafka/protocol');
+const { Raw } = await import('../harness/raw/connection.ts');
 let [passed, failed] = [0, 0];
 const topics = Array.from({ length: Math.ceil(partitions / partitionsATopic) }, () => fresh('partitions'));
 

@@ -1,10 +1,10 @@
 /** Steady traffic for long runs: a topic with retention, a compacted topic, and transactions, each with a consumer. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { batches, buildBatch } from '../../dist/protocol/index.js';
-import { Raw } from '../harness/raw.mjs';
-import { RawProducer } from '../harness/raw-producer.mjs';
-import { isShort } from '../harness/scenarios.mjs';
+import { batches, buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../harness/raw/connection.ts';
+import { RawProducer } from '../harness/raw/producer.ts';
+import { isShort } from '../harness/wait.ts';
 
 const TIMEOUT_MS = 120_000;
 const MIB = 1024 ** 2;

@@ -7,10 +7,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { freePort } from '../harness/ports.mjs';
-import { until } from '../harness/scenarios.mjs';
-import { run } from '../harness/tools.mjs';
+import { ensureInstalled, root } from '../../scripts/project.mjs';
+import { run } from '../harness/install.ts';
+import { freePort } from '../harness/ports.ts';
+import { until } from '../harness/wait.ts';
 
 /**
  * The output expected from each page. There is one expected string for each way of using the broker that the page
@@ -33,7 +33,6 @@ const clutter = {
 const startLimitMs = 120_000;
 const pageLimitMs = 400_000;
 
-ensureInstalled();
 const home = mkdtempSync(join(tmpdir(), 'samsa-first-steps-'));
 try {
   const clone = cloneInto(home);

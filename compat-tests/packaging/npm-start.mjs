@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../scripts/bootstrap.mjs';
-import { respondsToApiVersions } from '../harness/broker.mjs';
-import { freePort } from '../harness/ports.mjs';
-import { until } from '../harness/scenarios.mjs';
+import { root } from '../../scripts/project.mjs';
+import { respondsToApiVersions } from '../harness/broker.ts';
+import { freePort } from '../harness/ports.ts';
+import { until } from '../harness/wait.ts';
 
 /** Verifies that the broker responds, and that it stops when SIGTERM is sent only to the npm process. */
 export async function startAndStopByNpm() {

@@ -1,7 +1,7 @@
 /** Kafka's tools in the image. The expected lines are from the transcripts in `compat-tests/comparison/tools/expected/`. */
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { freePort } from '../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../compat-tests/harness/ports.ts';
 import { runTool } from '../../deploy/image/tools/tools.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../compat-tests/harness/ports.ts';
 import { givenProperties } from '../../src/broker/config/load-broker-config.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');

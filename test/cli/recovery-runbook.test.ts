@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePort } from '../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../compat-tests/harness/ports.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../compat-tests/harness/ports.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../protocol/schema/00-produce.ts';
 import { metadataRequest, type metadataResponse } from '../../protocol/schema/03-metadata.ts';

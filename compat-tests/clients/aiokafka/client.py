@@ -265,7 +265,7 @@ def blocking(work, address, *args):
 
 
 if __name__ == "__main__":
-    compat.arguments(
+    compat.serve_client(
         lambda address: {name: lambda work=work: blocking(work, address) for name, work in SCENARIOS.items()},
         lambda address, topic: blocking(produce_all, address, topic),
         lambda address, topic: blocking(consume_all, address, topic),

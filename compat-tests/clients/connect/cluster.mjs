@@ -2,8 +2,9 @@
  * Manages the workers of one Kafka Connect cluster and their connectors and tasks, and inspects the workers' group
  * through a separate client.
  */
+
+import { until } from '../../harness/wait.ts';
 import { startConnectWorker } from './worker.mjs';
-import { until } from '../../harness/scenarios.mjs';
 
 const limitMs = 120_000;
 

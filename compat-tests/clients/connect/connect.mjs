@@ -8,11 +8,9 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 import { createConnectCluster } from './cluster.mjs';
 import { createLines } from './lines.mjs';
 
@@ -25,10 +23,7 @@ const allTasks = Object.keys(sources).length + sinkTasks;
 const brokerSettings = ['group.min.session.timeout.ms=1000'];
 const string = 'org.apache.kafka.connect.storage.StringConverter';
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
-const { observe } = await import('../kafkajs/observer.mjs');
+const { observe } = await import('../kafkajs/observer.ts');
 
 const folder = mkdtempSync(join(tmpdir(), 'connect-'));
 const start = againstKafka ? startKafka : startSamsa;

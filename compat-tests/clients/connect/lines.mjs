@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 
 const limitMs = 120_000;
 /** Lines have a fixed width, so they can be extracted from a partially written file. */

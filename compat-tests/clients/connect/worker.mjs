@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { freePort } from '../../harness/ports.mjs';
+import { connectClassPath } from '../../harness/install.ts';
+import { startJavaProcess } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
 import { restOf } from '../rest.mjs';
-import { connectClassPath } from '../../harness/tools.mjs';
 
 const startLimitMs = 90_000;
 const stopLimitMs = 30_000;

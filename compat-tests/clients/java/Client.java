@@ -1,18 +1,10 @@
 import static java.util.Map.entry;
 
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -22,48 +14,24 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** suite ADDRESS | produce ADDRESS TOPIC… | consume ADDRESS TOPIC…, as compat-tests/README.md says. */
+/** The Java program of clients/clients.ts. */
 public final class Client {
-    private static final ExecutorService THREADS = Executors.newCachedThreadPool(work -> {
-        Thread thread = new Thread(work);
-        thread.setDaemon(true);
-        return thread;
-    });
-
     final String address;
 
     Client(String address) {
         this.address = address;
     }
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws Exception {
         Client client = new Client(args[1]);
-        Map<String, Callable<Void>> scenarios = new LinkedHashMap<>();
-        if (args[0].equals("suite")) scenarios = new Scenarios(client).all();
-        for (String topic : List.of(args).subList(2, args.length)) {
-            if (args[0].equals("produce")) scenarios.put(topic + " written", () -> client.produce(topic));
-            else scenarios.put(topic + " read", () -> client.consume(topic));
-        }
-        boolean allPassed = true;
-        for (Map.Entry<String, Callable<Void>> scenario : scenarios.entrySet()) {
-            if (!scenario.getKey().contains(System.getenv().getOrDefault("SCENARIO", ""))) continue;
-            Future<Void> running = THREADS.submit(scenario.getValue());
-            try {
-                running.get(60, TimeUnit.SECONDS);
-                System.out.println("ok " + scenario.getKey());
-            } catch (Exception failure) {
-                running.cancel(true);
-                allPassed = false;
-                System.out.println("not ok " + scenario.getKey() + ": " + trace(failure));
-            }
-        }
-        System.exit(allPassed ? 0 : 1);
-    }
-
-    private static String trace(Throwable failure) {
-        StringWriter trace = new StringWriter();
-        Optional.ofNullable(failure.getCause()).orElse(failure).printStackTrace(new PrintWriter(trace));
-        return trace.toString().replace('\n', '|').replace('\t', ' ');
+        Map<String, Callable<Void>> scenarios = new Scenarios(client).all();
+        Commands.serve(words -> String.valueOf(switch (words[0]) {
+            case "list" -> String.join("\t", scenarios.keySet());
+            case "run" -> scenarios.get(String.join(" ", List.of(words).subList(1, words.length))).call();
+            case "produce" -> client.produce(words[1]);
+            case "consume" -> client.consume(words[1]);
+            default -> throw new IllegalArgumentException("unknown command " + words[0]);
+        }));
     }
 
     Admin admin() {

@@ -7,7 +7,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.header.internals.RecordHeader;
 
-/** The records of support/records.mjs. */
+/** The records of clients/records.ts. */
 final class Records {
     static final int COUNT = 200;
     private static final long FIRST_TIMESTAMP = 1_700_000_000_000L;

@@ -264,4 +264,4 @@ class Member(threading.Thread):
 
 
 if __name__ == "__main__":
-    compat.arguments(suite, produce, consume)
+    compat.serve_client(suite, produce, consume)

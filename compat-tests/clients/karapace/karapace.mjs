@@ -8,13 +8,11 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { freePort } from '../../harness/ports.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 import { restOf } from '../rest.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
 
 const python = process.env.KARAPACE_PYTHON;
 if (python === undefined) throw new Error('set KARAPACE_PYTHON to a Python that has karapace installed');
@@ -28,10 +26,7 @@ const brokerSettings = [
   ...(againstKafka ? [] : [`schema.registry.listeners=${ownUrl}`]),
 ];
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
-const { observe } = await import('../kafkajs/observer.mjs');
+const { observe } = await import('../kafkajs/observer.ts');
 
 let broker = await (againstKafka ? startKafka : startSamsa)({ settings: brokerSettings });
 const observer = await observe(broker.address);

@@ -300,4 +300,4 @@ class Member(threading.Thread):
         self.join(30)
 
 
-compat.arguments(suite, produce, consume)
+compat.serve_client(suite, produce, consume)

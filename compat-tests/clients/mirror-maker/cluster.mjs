@@ -1,8 +1,8 @@
 /** Uses kafkajs to write test data to one of the two clusters, and to inspect what MirrorMaker has replicated to it. */
 import { createHash } from 'node:crypto';
-import { kafkajs, observe } from '../kafkajs/observer.mjs';
-import { recordAt } from '../records.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
+import { kafkajs, observe } from '../kafkajs/observer.ts';
+import { recordAt } from '../records.ts';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ResourcePatternTypes } = kafkajs;
 const limitMs = 120_000;

@@ -5,11 +5,9 @@
  */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 import { startMirrorMaker } from './process.mjs';
 import { createReplication } from './replication.mjs';
 
@@ -55,9 +53,6 @@ const mirrorSettings = [
   ]),
 ];
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
 const { createCluster } = await import('./cluster.mjs');
 
 const brokers = {};

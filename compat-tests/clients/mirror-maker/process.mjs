@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { connectClassPath } from '../../harness/tools.mjs';
+import { connectClassPath } from '../../harness/install.ts';
+import { startJavaProcess } from '../../harness/java/jvm.ts';
 
 /**
  * @param clusters the addresses of the two clusters, by alias

@@ -1,6 +1,6 @@
 /** Assertions that check replication in one direction, from a source cluster to a target cluster. */
 import assert from 'node:assert/strict';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 
 const limitMs = 120_000;
 

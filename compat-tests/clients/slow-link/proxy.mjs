@@ -1,7 +1,7 @@
 /** A TCP proxy on the loopback interface that delays traffic in both directions and can drop responses. */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { codec, messageNamed, Reader } from '../../../dist/protocol/index.js';
+import { codec, messageNamed, Reader } from 'samsa-kafka/protocol';
 
 const CONSUMER_GROUP_HEARTBEAT = 68;
 

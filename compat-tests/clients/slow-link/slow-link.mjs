@@ -10,18 +10,16 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
 import { findDoubles, installMembers, startMember, Watch } from '../../features/groups/members.mjs';
 import { clientNames as shareClients, startClient } from '../../features/share-groups/workers.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { startService } from '../../harness/service.mjs';
-import { javaClassPath } from '../../harness/tools.mjs';
 import { programs as transactional } from '../../features/transactions/programs.mjs';
 import { scenarios as transactions } from '../../features/transactions/scenarios.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { javaClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
+import { startService } from '../../harness/service.ts';
+import { step, until } from '../../harness/wait.ts';
 
 const ROUND_TRIP_MS = 500;
 const PARTITIONS = 12;
@@ -38,10 +36,8 @@ const { values: options, positionals } = parseArgs({
 // before its broker has created the partitions.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.kafka ? '1' : '' };
 
-ensureInstalled();
-await ensureBuilt();
-const { buildBatch } = await import('../../../dist/protocol/index.js');
-const { Raw } = await import('../../harness/raw.mjs');
+const { buildBatch } = await import('samsa-kafka/protocol');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const { startProxy } = await import('./proxy.mjs');
 
 /** Runs `work` with a new broker. Clients reach it only through the proxy at `address`; `raw` is a direct connection. */

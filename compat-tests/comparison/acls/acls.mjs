@@ -6,7 +6,7 @@
  * - `--record`: writes Apache Kafka's responses to that file
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { apis, errorName, inVersions, messageNamed } from '../../../dist/protocol/index.js';
+import { apis, errorName, inVersions, messageNamed } from 'samsa-kafka/protocol';
 import { casesOf } from './cases.mjs';
 import { knownDifferences } from './known-differences.mjs';
 import { users } from './users.mjs';

@@ -4,8 +4,8 @@
  * exist, and one called `secret`. To keep users independent, a request either modifies only resources that have the
  * user's ID in their name, or fails after the authorization check.
  */
-import { buildBatch } from '../../../dist/protocol/index.js';
-import { joining } from '../../harness/streams-member.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { joining } from '../../harness/raw/streams-member.ts';
 import { records } from './world.mjs';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAB9A';

@@ -2,13 +2,12 @@
  * A Samsa or Apache Kafka broker with an authorizer, and the topics, groups, transactions and tokens that the cases
  * refer to.
  */
-import { buildBatch } from '../../../dist/protocol/index.js';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { coordinatorReady, joining } from '../../harness/streams-member.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { coordinatorReady, joining } from '../../harness/raw/streams-member.ts';
+import { until } from '../../harness/wait.ts';
 import { aclsOf, publicAcl, users } from './users.mjs';
 
 const superUser = users.find(({ name }) => name === 'super');

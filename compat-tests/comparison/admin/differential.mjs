@@ -8,12 +8,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { loggingJvm, quickJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { adminClassPath } from '../../harness/tools.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { adminClassPath } from '../../harness/install.ts';
+import { loggingJvm, quickJvm } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
 import { knownDifferences } from './known-differences.mjs';
 
 const { SEED = '1', CALLS = '400' } = process.env;
@@ -33,8 +31,6 @@ const settings = [
   'group.initial.rebalance.delay.ms=0',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const classPath = adminClassPath();
 for (const seed of SEED.split(',')) await compareCalls(seed);
 

@@ -9,10 +9,9 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
 import { importBundled } from '../../harness/bundle.mjs';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { compactionClassPath, folder } from '../../harness/tools.mjs';
+import { compactionClassPath, folder } from '../../harness/install.ts';
+import { startJavaService } from '../../harness/java/jvm.ts';
 
 const seeds = Number(process.env.SEEDS ?? 60);
 const firstSeed = Number(process.env.SEED ?? 1);
@@ -24,8 +23,6 @@ const startMs = 1_700_000_000_000;
  */
 const emptyLegacyBatch = 'Empty batches are only supported for magic v2';
 
-ensureInstalled();
-await ensureBuilt();
 const samsa = await importBundled(folder('comparison/compaction', 'samsa-log.ts'), 'compaction-samsa');
 const kafka = startJavaService(compactionClassPath(), 'org.apache.kafka.storage.internals.log.KafkaLog');
 const home = mkdtempSync(join(tmpdir(), 'compaction-'));

@@ -7,8 +7,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { isShort } from '../../harness/scenarios.mjs';
+import { isShort } from '../../harness/wait.ts';
 import { compare, describe, settle } from './compare.mjs';
 import { thereAndBack } from './kafka-on-samsa.mjs';
 import { variant, variants } from './kafka-variants.mjs';
@@ -17,8 +16,6 @@ import { goldenDirectory, kafkasOwn } from './samsa-on-kafka.mjs';
 const only = process.env.ONLY?.split(',');
 const seed = Number(process.env.SEED ?? 1);
 
-ensureInstalled();
-await ensureBuilt();
 let failed = 0;
 
 for (const release of ['4.3.1', '4.4.0']) {

@@ -7,10 +7,8 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { loggingJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { loggingJvm } from '../../harness/java/jvm.ts';
 import { compare, describe, settle } from './compare.mjs';
 import { dump, fill } from './programs.mjs';
 import { still } from './samsa-on-kafka.mjs';
@@ -34,8 +32,6 @@ const ofOlderReleases = [
   { before: '3.8', path: /^groups\/[^/]+\/type$/, value: '', reason: 'ListGroups has no types' },
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const chosen = process.argv.slice(2);
 for (const release of RELEASES.filter((each) => chosen.length === 0 || chosen.some((one) => each.startsWith(one)))) {
   const data = mkdtempSync(join(tmpdir(), 'kafka-3-'));

@@ -5,9 +5,8 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { startSamsa } from '../../harness/broker.mjs';
-import { loggingJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { loggingJvm } from '../../harness/java/jvm.ts';
 import { dump, fill, java } from './programs.mjs';
 import { dumpOfSamsa, still } from './samsa-on-kafka.mjs';
 

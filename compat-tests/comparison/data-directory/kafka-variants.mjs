@@ -4,8 +4,8 @@
  */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { loggingJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
+import { startKafka } from '../../harness/broker.ts';
+import { loggingJvm } from '../../harness/java/jvm.ts';
 import { compare } from './compare.mjs';
 import { dumpOfKafka } from './kafka-on-samsa.mjs';
 import { fill } from './programs.mjs';

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { startSamsa } from '../../harness/broker.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { folder, javaClassPath } from '../../harness/tools.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { folder, javaClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 export async function lockedByOneAtATime() {
   let broker = await startSamsa();

@@ -6,8 +6,8 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { dataDirectoryClassPath } from '../../harness/tools.mjs';
+import { dataDirectoryClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 const limitMs = 150_000;
 

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { makeSampleGroups, sampleSettings } from '../../features/groups/sample-groups.mjs';
-import { startBrokerOn } from '../../harness/broker-on.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { coordinatorReady } from '../../harness/streams-member.mjs';
+import { startBrokerOn } from '../../harness/broker.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { coordinatorReady } from '../../harness/raw/streams-member.ts';
 
 /** The describe API and version for each group type. */
 const DESCRIBE = {

@@ -1,9 +1,9 @@
 /** Runs Samsa on a directory written by Apache Kafka. Clients must see the same data from both. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { run } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { run } from '../../harness/install.ts';
 import { compare } from './compare.mjs';
 import { dump } from './programs.mjs';
 

@@ -6,10 +6,16 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { batches, records } from '../../../dist/protocol/index.js';
-import { startBrokerOn } from '../../harness/broker-on.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from '../../harness/streams-member.mjs';
+import { batches, records } from 'samsa-kafka/protocol';
+import { startBrokerOn } from '../../harness/broker.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import {
+  coordinatorReady,
+  countingTopology,
+  joining,
+  StreamsMember,
+  settle,
+} from '../../harness/raw/streams-member.ts';
 
 const settings = [
   'offsets.topic.num.partitions=1',

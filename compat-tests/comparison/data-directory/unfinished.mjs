@@ -6,13 +6,12 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { startBrokerOn } from '../../harness/broker-on.mjs';
-import { quorumSetting, startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { RawProducer, settled } from '../../harness/raw-producer.mjs';
-import { committedValues } from '../../harness/read-committed.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { quorumSetting, startBrokerOn, startKafka } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { RawProducer, settled } from '../../harness/raw/producer.ts';
+import { committedValues } from '../../harness/raw/read-committed.ts';
+import { until } from '../../harness/wait.ts';
 import { java } from './programs.mjs';
 
 const topic = 'ending';

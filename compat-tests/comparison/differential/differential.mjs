@@ -9,11 +9,9 @@
  *   PART is '', both brokers must be empty
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
 import { knownDifferences } from './known-differences.mjs';
 import { script } from './script.mjs';
 
@@ -168,8 +166,6 @@ async function bothBrokers() {
   };
 }
 
-ensureInstalled();
-await ensureBuilt();
 const both = await bothBrokers();
 let passed = 0;
 let failed = 0;

@@ -3,7 +3,7 @@
  * to its own partition.
  */
 import { gzipSync } from 'node:zlib';
-import { GZIP, LOG_APPEND_TIME, rawBatch, varint } from '../../harness/raw-batch.mjs';
+import { GZIP, LOG_APPEND_TIME, rawBatch, varint } from '../../harness/raw/batch.ts';
 
 const NOW = Date.now();
 const HOUR_MS = 3_600_000;

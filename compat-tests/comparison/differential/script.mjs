@@ -2,7 +2,7 @@
  * The requests to send to both brokers, in order. Responses are compared only for `ask` calls that have a name; unnamed
  * calls are setup steps.
  */
-import { buildBatch } from '../../../dist/protocol/index.js';
+import { buildBatch } from 'samsa-kafka/protocol';
 import { admin } from './admin.mjs';
 import { consumerGroups } from './consumer-groups.mjs';
 import { controller } from './controller.mjs';

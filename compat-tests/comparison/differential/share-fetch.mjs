@@ -1,7 +1,7 @@
 /** Scenarios for ShareFetch and ShareAcknowledge (KIP-932), and for dead-letter queues (KIP-1191). */
-import { batches, buildBatch, records } from '../../../dist/protocol/index.js';
+import { batches, buildBatch, records } from 'samsa-kafka/protocol';
+import { until } from '../../harness/wait.ts';
 import { prepareShareGroup, shareRequests } from './share-requests.mjs';
-import { until } from '../../harness/scenarios.mjs';
 
 const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAZg';

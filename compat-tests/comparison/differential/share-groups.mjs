@@ -2,9 +2,9 @@
  * Scenarios for share groups (KIP-932) and their coordinator. They cover members, offsets, and the state that partition
  * leaders persist.
  */
-import { buildBatch } from '../../../dist/protocol/index.js';
-import { randomFrom } from '../../harness/random.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { randomFrom } from '../../harness/random.ts';
+import { until } from '../../harness/wait.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAZg';
 

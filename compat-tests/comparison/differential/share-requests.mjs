@@ -2,8 +2,8 @@
  * Helpers for testing share groups with raw requests. They set up a group without involving the group coordinator, and
  * build the requests of scripted members.
  */
-import { Raw } from '../../harness/raw.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { Raw } from '../../harness/raw/connection.ts';
+import { until } from '../../harness/wait.ts';
 
 const GROUP_RESOURCE = 32;
 

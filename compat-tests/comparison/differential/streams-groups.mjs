@@ -2,8 +2,9 @@
  * Sends the requests of both well-behaved and misbehaving streams group members (KIP-1071). Each group is limited to
  * three members.
  */
-import { until } from '../../harness/scenarios.mjs';
-import { coordinatorReady, joining, NO_TASKS } from '../../harness/streams-member.mjs';
+
+import { coordinatorReady, joining, NO_TASKS } from '../../harness/raw/streams-member.ts';
+import { until } from '../../harness/wait.ts';
 
 const TOPICS = { streamed: 4, 'streamed-store': 4, narrow: 2 };
 const STATEFUL = topologyOf({ sourceTopics: ['streamed'], stateChangelogTopics: [{ name: 'streamed-store' }] });

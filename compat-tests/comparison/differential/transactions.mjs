@@ -3,8 +3,8 @@
  * listings and timeouts. The scenarios wait for transaction markers, because the two brokers write them asynchronously
  * and at different speeds.
  */
-import { RawProducer, settled, transactionCoordinator } from '../../harness/raw-producer.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { RawProducer, settled, transactionCoordinator } from '../../harness/raw/producer.ts';
+import { until } from '../../harness/wait.ts';
 import { TOPIC, ZERO } from './transactions/common.mjs';
 import { listings } from './transactions/listings.mjs';
 import { markers } from './transactions/markers.mjs';

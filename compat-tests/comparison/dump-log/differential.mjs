@@ -10,19 +10,17 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsa } from '../../harness/broker.ts';
 import { importBundled } from '../../harness/bundle.mjs';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { dumpLogClassPath, folder, run } from '../../harness/tools.mjs';
+import { dumpLogClassPath, folder, run } from '../../harness/install.ts';
+import { startJavaService } from '../../harness/java/jvm.ts';
 import { fill } from './fill.mjs';
 
 const damages = Number(process.env.DAMAGES ?? 600);
 const seed = Number(process.env.SEED ?? 1);
 const randomLogs = 6;
 
-ensureInstalled();
-await ensureBuilt();
 const samsa = await importBundled(folder('comparison/dump-log', 'samsa-dump.ts'), 'dump-log-samsa');
 const kafka = startJavaService(dumpLogClassPath(), 'DumpLog');
 const home = mkdtempSync(join(tmpdir(), 'dump-log-'));

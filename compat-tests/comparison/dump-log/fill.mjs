@@ -4,13 +4,12 @@
  */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
-import { folder, npmInstall } from '../../harness/tools.mjs';
+import { folder, npmInstall } from '../../harness/install.ts';
 
 const codecs = ['None', 'GZIP', 'Snappy', 'LZ4', 'ZSTD'];
 const segmentBytes = 1024 * 1024;
 
 export async function fill(address) {
-  npmInstall('clients/kafkajs');
   const kafkajs = createRequire(folder('clients/kafkajs', 'client.mjs'))('kafkajs');
   const { registerCodecs } = await import(pathToFileURL(folder('clients/kafkajs', 'codecs.mjs')).href);
   await registerCodecs();

@@ -6,11 +6,9 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { runTool, tool } from '../../clients/java/tools.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { isShort } from '../../harness/scenarios.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { runTool, tool } from '../../harness/java/run-tool.ts';
+import { isShort } from '../../harness/wait.ts';
 
 const topic = 'moved';
 const count = 20_000;
@@ -19,8 +17,6 @@ const slow = 100_000;
 const fast = 1_000_000_000;
 const tries = 12;
 
-ensureInstalled();
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'log-dirs-'));
 const dirs = [join(home, 'a'), join(home, 'b')];
 const plan = join(home, 'plan.json');

@@ -3,13 +3,12 @@
  * clients must reach the configured rates. SECONDS sets how long the rates are measured (110 by default).
  */
 import assert from 'node:assert/strict';
-import { buildBatch } from '../../../dist/protocol/index.js';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { quotasClassPath } from '../../harness/tools.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { quotasClassPath } from '../../harness/install.ts';
+import { startJavaProcess } from '../../harness/java/jvm.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { step, until } from '../../harness/wait.ts';
 
 /**
  * The warm-up skips the initial burst, which can last for ten quota windows. After that, each client's rate follows a

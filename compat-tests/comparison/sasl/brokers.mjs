@@ -1,7 +1,6 @@
 /** A Samsa or Apache Kafka broker with three kinds of SASL listener and one unauthenticated listener. */
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
 
 const module = (name) => `org.apache.kafka.common.security.${name} required`;
 export const users = { alice: "alice's secret", bob: 'bob' };

@@ -1,6 +1,6 @@
 /** Valid and invalid request sequences for a SASL listener. Each exchange uses its own connection. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
-import { Raw } from '../../harness/raw.mjs';
+import { Raw } from '../../harness/raw/connection.ts';
 import { sessionMs, users } from './brokers.mjs';
 
 export const hashes = { 'SCRAM-SHA-256': ['sha256', 32, 1], 'SCRAM-SHA-512': ['sha512', 64, 2] };

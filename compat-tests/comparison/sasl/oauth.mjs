@@ -10,14 +10,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { buildSync } from 'esbuild';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { step } from '../../harness/scenarios.mjs';
-import { folder, npmInstall, pythonWith, toolsClassPath } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { folder, npmInstall, pythonWith, toolsClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { step } from '../../harness/wait.ts';
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 const run = promisify(execFile);
@@ -25,7 +24,6 @@ const home = mkdtempSync(join(tmpdir(), 'samsa-oauth-'));
 const outfile = join(home, 'identity-provider.mjs');
 buildSync({ entryPoints: [join(root, 'test/support/identity-provider.ts')], outfile, format: 'esm' });
 const { AUDIENCE, ISSUER, invalidTokens, signedToken, startIdentityProvider } = await import(outfile);
-npmInstall('clients/kafkajs');
 const { Kafka, logLevel } = createRequire(folder('clients/kafkajs', 'package.json'))('kafkajs');
 
 const provider = await startIdentityProvider();
@@ -166,7 +164,12 @@ try {
   );
   for (const [name, address] of Object.entries(addresses)) {
     await step(`librdkafka authenticates to ${name}`, () =>
-      run(pythonWith('clients/librdkafka'), [folder('comparison/sasl', 'oauth.py'), address, tokenUrl, invalid.expired]),
+      run(pythonWith('clients/librdkafka'), [
+        folder('comparison/sasl', 'oauth.py'),
+        address,
+        tokenUrl,
+        invalid.expired,
+      ]),
     );
     await step(`kafkajs authenticates to ${name}`, () => withKafkajs(address));
     await step(`Java authenticates to ${name}`, () => withJava(address));

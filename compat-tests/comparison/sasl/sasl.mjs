@@ -10,10 +10,9 @@ import { execFile } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { runScenarios } from '../../harness/scenarios.mjs';
-import { folder, npmInstall, pythonWith, toolsClassPath } from '../../harness/tools.mjs';
+import { folder, npmInstall, pythonWith, toolsClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { runScenarios } from '../../harness/wait.ts';
 import { startBrokerOf, users } from './brokers.mjs';
 import { addScramUsers, hold } from './exchanges.mjs';
 import { knownDifferences } from './known-differences.mjs';
@@ -22,10 +21,7 @@ const { values: options } = parseArgs({ options: { kafka: { type: 'boolean' }, r
 const isKafka = options.kafka === true || options.record === true;
 const path = new URL('expected.json', import.meta.url);
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
-const { kafkajsScenarios } = await import('../../clients/kafkajs/sasl.mjs');
+const { kafkajsScenarios } = await import('./kafkajs.mjs');
 
 const broker = await startBrokerOf(isKafka ? 'kafka' : 'samsa');
 process.on('exit', () => {

@@ -3,9 +3,8 @@
  * authorizer and a controller listener.
  */
 import { mkdirSync } from 'node:fs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { quorumSetting, startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
+import { quorumSetting, startKafka, startSamsa } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
 
 const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -7,12 +7,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
 import { bundleTools } from '../../../scripts/release/image-root.mjs';
+import { cache } from '../../harness/install.ts';
+import { startToolbox } from '../../harness/java/toolbox.ts';
 import { scenario } from '../../packaging/artefacts/support.mjs';
-import { cache } from '../../harness/tools.mjs';
 import { startBrokerOf } from './brokers.mjs';
-import { startToolbox } from './toolbox.mjs';
 
 /** A command, or a command and its input. */
 const COMMANDS = [
@@ -73,8 +72,6 @@ const EFFECTS = [
   'kafka-configs --describe --client-defaults',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'image-tools-'));
 // The bundle loads its native libraries from the project's node_modules.
 const scripts = join(cache, 'image-tools');

@@ -3,7 +3,7 @@
  * names a command and describes the output expected with Samsa.
  */
 import { readFileSync } from 'node:fs';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 
 /** The keys of the APIs that docs/support.md lists as not yet supported. */
 const notYet = new Set(

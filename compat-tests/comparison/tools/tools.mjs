@@ -12,8 +12,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { quorumSetting } from '../../harness/kafka.mjs';
+import { quorumSetting } from '../../harness/broker.ts';
+import { startToolbox } from '../../harness/java/toolbox.ts';
 import { startAskingBrokerOf, startBrokerOf } from './brokers.mjs';
 import { knownDifferences } from './known-differences.mjs';
 import acls from './scenarios/acls.mjs';
@@ -30,7 +30,6 @@ import streamsGroups from './scenarios/streams-groups.mjs';
 import tls from './scenarios/tls.mjs';
 import topics from './scenarios/topics.mjs';
 import transactions from './scenarios/transactions.mjs';
-import { startToolbox } from './toolbox.mjs';
 
 const { values: options } = parseArgs({
   options: { kafka: { type: 'boolean' }, record: { type: 'boolean' }, only: { type: 'string' } },
@@ -38,8 +37,6 @@ const { values: options } = parseArgs({
 const isKafka = options.kafka === true || options.record === true;
 const kind = isKafka ? 'kafka' : 'samsa';
 
-ensureInstalled();
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'tools-'));
 const tools = startToolbox({ home: join(home, 'files'), names: [[home, '<dirs>']] });
 const counts = { passed: 0, failed: 0 };

@@ -9,18 +9,14 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createSecureContext } from 'node:tls';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { tlsListener } from '../../harness/tls.mjs';
-import { folder, pythonWith } from '../../harness/tools.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { folder, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { tlsListener } from '../../harness/tls.ts';
+import { step, until } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
-const { Raw } = await import('../../harness/raw.mjs');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const python = pythonWith('clients/librdkafka');
 
 const LIMIT_MS = 300_000;

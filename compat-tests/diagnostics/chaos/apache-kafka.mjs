@@ -13,11 +13,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import kafkajs from 'kafkajs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { committedValues } from '../../harness/read-committed.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
+import { startKafka } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { committedValues } from '../../harness/raw/read-committed.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 import { clients, designs, ORDERS } from './applications.mjs';
 
 const common = Object.keys(designs).filter((name) => designs[name].only === undefined);

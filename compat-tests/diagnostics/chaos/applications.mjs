@@ -1,6 +1,7 @@
 /** The applications of the `chaos` suite: the same billing service in three clients, each with and without a bug. */
-import { quickJvm } from '../../harness/jvm.mjs';
-import { chaosClassPath, chaosStreamsClassPath, folder, pythonWith } from '../../harness/tools.mjs';
+
+import { chaosClassPath, chaosStreamsClassPath, folder, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 /** The keys of the records in orders.yaml. */
 export const ORDERS = Array.from({ length: 8 }, (_, index) => `order-${index + 1}`);

@@ -14,9 +14,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { step } from '../../harness/scenarios.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { folder } from '../../harness/install.ts';
+import { step } from '../../harness/wait.ts';
 import { clients, designs, ORDERS, streams } from './applications.mjs';
 
 const text = (fallback) => ({ type: 'string', ...(fallback !== undefined && { default: fallback }) });

@@ -5,9 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { step } from '../../harness/scenarios.mjs';
-import { pythonWith } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { pythonWith } from '../../harness/install.ts';
+import { step } from '../../harness/wait.ts';
 
 // The other arguments of the suite are for chaos.mjs.
 const { runs } = parseArgs({ options: { runs: { type: 'string' } }, strict: false }).values;

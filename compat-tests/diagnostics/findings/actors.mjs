@@ -15,14 +15,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { findingsClassPath, folder, pythonWith } from '../../harness/tools.mjs';
+import { findingsClassPath, folder, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { until } from '../../harness/wait.ts';
 
 export const WAIT_MS = 120_000;
 
 export const LIBRARIES = {
-  kafkajs: { protocols: ['classic'], command: () => [process.execPath, folder('diagnostics/findings', 'kafkajs-actors.mjs')] },
+  kafkajs: {
+    protocols: ['classic'],
+    command: () => [process.execPath, folder('diagnostics/findings', 'kafkajs-actors.mjs')],
+  },
   librdkafka: {
     protocols: ['classic', 'consumer'],
     command: () => [pythonWith('clients/librdkafka'), folder('diagnostics/findings', 'librdkafka_actors.py')],

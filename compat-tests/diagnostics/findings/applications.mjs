@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { step } from '../../harness/scenarios.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { folder } from '../../harness/install.ts';
+import { step } from '../../harness/wait.ts';
 
 const CLIENTS = ['kafkajs', 'librdkafka', 'franz-go', 'sarama', 'kafka-python', 'aiokafka', 'platformatic'];
 const OVERSIZED = /rejected with MESSAGE_TOO_LARGE\. It has 2070 bytes/;

@@ -17,9 +17,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import kafkajs from 'kafkajs';
 import { generate } from 'selfsigned';
-import { startSamsa } from '../../harness/broker.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { leave, until } from '../../harness/scenarios.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { leave, until } from '../../harness/wait.ts';
 import { LIBRARIES, startActors, WAIT_MS } from './actors.mjs';
 import { MISTAKES } from './mistakes.mjs';
 

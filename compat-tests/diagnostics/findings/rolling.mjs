@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { leave, step, until } from '../../harness/wait.ts';
 import { LIBRARIES, startActors } from './actors.mjs';
 
 const INSTANCES = 3;

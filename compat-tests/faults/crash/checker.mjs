@@ -1,7 +1,7 @@
 /** Reads partitions like a consumer, and verifies every batch and record against what was written. */
 import assert from 'node:assert/strict';
 import { crc32c } from '@node-rs/crc32';
-import { batches, records } from '../../../dist/protocol/index.js';
+import { batches, records } from 'samsa-kafka/protocol';
 import { recordAt, retentionBytes, retentionMs } from './partitions.mjs';
 
 const OFFSET_OUT_OF_RANGE = 1;

@@ -13,10 +13,10 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { randomFrom } from '../../harness/random.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { randomFrom } from '../../harness/random.ts';
+import { until } from '../../harness/wait.ts';
 
 const runs = Number(process.env.RUNS ?? 300);
 const firstSeed = Number(process.env.SEED ?? 1);
@@ -30,10 +30,8 @@ const settings = [
   'offsets.topic.num.partitions=1',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
-const { Raw } = await import('../../harness/raw.mjs');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const { Partition, topics } = await import('./partitions.mjs');
 const { checkPartition, checkSomewhere } = await import('./checker.mjs');
 const { Commits } = await import('./commits.mjs');

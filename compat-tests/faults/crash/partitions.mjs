@@ -2,7 +2,7 @@
  * The data for a crash run. Each partition has one idempotent producer and records numbered from 0. A record's number
  * is its expected offset, and its bytes are derived from the partition name and that number.
  */
-import { buildBatch } from '../../../dist/protocol/index.js';
+import { buildBatch } from 'samsa-kafka/protocol';
 
 const maxInFlight = 5;
 const DUPLICATE_SEQUENCE_NUMBER = 46;

@@ -9,11 +9,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { leave, step } from '../../harness/scenarios.mjs';
+import { leave, step } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
 const { Site } = await import('./site.mjs');
 
 /** A drill that runs a shell command while the broker is stopped. */

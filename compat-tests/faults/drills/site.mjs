@@ -5,11 +5,11 @@ import { randomUUID } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { batches, buildBatch, records } from '../../../dist/protocol/index.js';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { fresh, until } from '../../harness/scenarios.mjs';
+import { batches, buildBatch, records } from 'samsa-kafka/protocol';
+import { root } from '../../../scripts/project.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { fresh, until } from '../../harness/wait.ts';
 
 const limitMs = 90_000;
 const httpPort = 8080;

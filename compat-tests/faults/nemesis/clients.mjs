@@ -12,9 +12,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { startService } from '../../harness/service.mjs';
-import { faultsClassPath, folder, pythonWith } from '../../harness/tools.mjs';
+import { faultsClassPath, folder, pythonWith } from '../../harness/install.ts';
+import { startJavaService } from '../../harness/java/jvm.ts';
+import { startService } from '../../harness/service.ts';
 import { parseDump, parseEvents } from './history.mjs';
 
 export class Clients {
@@ -32,7 +32,11 @@ export class Clients {
     ];
     this.#services = {
       java: startJavaService(faultsClassPath(), 'Workload', ['-Xmx256m', ...logging], [address]),
-      librdkafka: startService('librdkafka', [pythonWith('clients/librdkafka'), folder('faults/nemesis', 'workload.py'), address]),
+      librdkafka: startService('librdkafka', [
+        pythonWith('clients/librdkafka'),
+        folder('faults/nemesis', 'workload.py'),
+        address,
+      ]),
     };
   }
 

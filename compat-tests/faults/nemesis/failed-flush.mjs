@@ -4,12 +4,11 @@
  */
 import { mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureInstalled } from '../../../scripts/bootstrap.mjs';
+import { ensureInstalled } from '../../../scripts/project.mjs';
 import { importBundled } from '../../harness/bundle.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
 import { enterSandbox, scratch } from './machines.mjs';
 
-ensureInstalled();
 enterSandbox();
 const { moveAcrossFailedFlush } = await importBundled('test/support/failed-flush.ts', 'failed-flush');
 const [pool, healthy, thin] = ['pool', 'healthy', 'thin'].map((name) => join(scratch, name));

@@ -20,12 +20,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
 import { importBundled } from '../../harness/bundle.mjs';
-import { namespaces } from '../../harness/namespaces.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { randomFrom } from '../../harness/random.mjs';
-import { faultsClassPath, pythonWith, run, toolsClassPath } from '../../harness/tools.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { faultsClassPath, pythonWith, run, toolsClassPath } from '../../harness/install.ts';
+import { namespaces } from '../../harness/namespaces.ts';
+import { randomFrom } from '../../harness/random.ts';
 import { Clients } from './clients.mjs';
 import { Clock, clockLibrary, cutPower, Disk, enterSandbox, scratch } from './machines.mjs';
 
@@ -97,15 +96,13 @@ const topicConfigs = [
 ];
 
 // Install and build everything now, because the sandbox has no access to package registries.
-ensureInstalled();
-await ensureBuilt();
 faultsClassPath();
 pythonWith('clients/librdkafka');
 clockLibrary();
 if (kinds.includes('kafka')) toolsClassPath();
 enterSandbox();
 
-const { Raw } = await import('../../harness/raw.mjs');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const { compareReplicas } = await import('../../cluster/replicas.mjs');
 const { Nemesis } = await import('./nemesis.mjs');
 const { faultsOf } = await importBundled('test/simulation/transactions/check-history.ts', 'check-history');

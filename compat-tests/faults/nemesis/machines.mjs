@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cache, folder, once, pythonWith, run } from '../../harness/tools.mjs';
+import { cache, folder, once, pythonWith, run } from '../../harness/install.ts';
 
 /** A tmpfs that exists only inside the sandbox. */
 export const scratch = '/run/samsa-faults';

@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { batches } from '../../../dist/protocol/index.js';
+import { batches } from 'samsa-kafka/protocol';
 import { cutPower } from './machines.mjs';
 
 const DAY_SECONDS = 86_400;

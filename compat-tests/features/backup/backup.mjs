@@ -12,11 +12,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
-import { ensureBuilt, root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { startSeaweedFs } from '../../harness/seaweedfs.mjs';
+import { ensureBuilt, root } from '../../../scripts/project.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { startSeaweedFs } from '../../harness/seaweedfs.ts';
+import { step, until } from '../../harness/wait.ts';
 
 const { values: flags, positionals } = parseArgs({ options: { file: { type: 'boolean' } }, allowPositionals: true });
 const PARTITIONS = [0, 1, 2];
@@ -30,7 +29,6 @@ const SCHEMA = {
   value: '{"subject":"orders-value","version":1,"id":41,"schema":"\\"int\\"","deleted":false}',
 };
 
-await ensureBuilt();
 for (const source of positionals.length > 0 ? positionals : ['samsa', 'kafka']) {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
   const s3 = source === 'samsa' && !flags.file ? await startSeaweedFs() : undefined;

@@ -8,11 +8,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generate } from 'selfsigned';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { runTool, tool } from '../../clients/java/tools.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { runTool, tool } from '../../harness/java/run-tool.ts';
+import { freePort } from '../../harness/ports.ts';
 
 const limitMs = 60_000;
 const oauth = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=OAUTHBEARER', 'sasl.oauthbearer.token=x'].flatMap(
@@ -23,8 +22,6 @@ const authorizer = [
   'super.users=User:ANONYMOUS;User:admin;User:alice',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'samsa-cli-'));
 const ports = { SASL: await freePort(), TLS: await freePort() };
 const pem = await certificates();

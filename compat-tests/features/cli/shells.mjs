@@ -11,9 +11,9 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureBuilt, root } from '../../../scripts/bootstrap.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { ensureBuilt, root } from '../../../scripts/project.mjs';
+import { freePort } from '../../harness/ports.ts';
+import { until } from '../../harness/wait.ts';
 
 const KINDS = ['terminal', 'pipe', 'file', 'null', 'closed'];
 const HANG_MS = 120_000;
@@ -28,7 +28,6 @@ const combinations = KINDS.flatMap((stdout, row) =>
   ),
 );
 
-await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'samsa-shells-'));
 const { startBroker } = await import(pathToFileURL(join(root, 'dist', 'index.js')).href);
 const broker = await startBroker({ storage: { directory: join(home, 'data') }, topics: { orders: 1, other: 1 } });

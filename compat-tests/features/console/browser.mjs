@@ -5,13 +5,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { launchChromium } from '../../harness/chromium.mjs';
-import { folder, npmInstall } from '../../harness/tools.mjs';
+import { launchChromium } from '../../harness/chromium.ts';
+import { folder, npmInstall } from '../../harness/install.ts';
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('features/console');
 const axe = readFileSync(folder('features/console', 'node_modules', 'axe-core', 'axe.min.js'), 'utf8');
 export const browser = await launchChromium(await import('playwright-core'));
 

@@ -3,8 +3,8 @@
  * each scenario, along with the time that the page took to report the problem.
  */
 import assert from 'node:assert/strict';
-import { Cluster } from '../../harness/nodes.mjs';
-import { runScenarios, until } from '../../harness/scenarios.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { runScenarios, until } from '../../harness/wait.ts';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
 const { post } = await import('./data.mjs');

@@ -8,9 +8,9 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { runScenarios, STALL_MS } from '../../harness/scenarios.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { runScenarios, STALL_MS } from '../../harness/wait.ts';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
 // This module depends on the build output, so it is imported dynamically after `browser.mjs` has built the broker.
@@ -376,7 +376,7 @@ const scenarios = {
 
   'groups of all types show their members': async () => {
     const { makeSampleGroups, sampleSettings } = await import('../groups/sample-groups.mjs');
-    const { Raw } = await import('../../harness/raw.mjs');
+    const { Raw } = await import('../../harness/raw/connection.ts');
     const broker = await startSamsaWithHttp({ settings: sampleSettings });
     const raw = await Raw.connect(broker.address);
     try {

@@ -1,6 +1,6 @@
 /** A realistic data set: 200 topics, one of them with 1,000,000 records, and 20 groups. */
-import { BatchView, buildBatch } from '../../../dist/protocol/index.js';
-import { Raw } from '../../harness/raw.mjs';
+import { BatchView, buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../../harness/raw/connection.ts';
 
 export const largeTopic = 'shop.orders';
 export const largeTopicRecords = 1_000_000;

@@ -1,8 +1,8 @@
 /** Findings, clients and traces in the console, with a kafkajs group that is stuck behind an abandoned transaction. */
 import assert from 'node:assert/strict';
 import kafkajs from 'kafkajs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { runScenarios } from '../../harness/scenarios.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { runScenarios } from '../../harness/wait.ts';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
 const broker = await startSamsaWithHttp({ startLimitMs: 120_000 });

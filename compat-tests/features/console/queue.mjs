@@ -1,8 +1,8 @@
 /**
  * Sets up a queue in an unhealthy state, with busy workers, a backlog, messages that keep failing, and dead letters.
  */
-import { queue, Reject } from '../../../dist/queue/index.js';
-import { until } from '../../harness/scenarios.mjs';
+import { queue, Reject } from 'samsa-kafka/queue';
+import { until } from '../../harness/wait.ts';
 
 const mail = (to, template = 'order-shipped') => ({ to, template, order: `ord_${to.length}k${to.charCodeAt(0)}` });
 

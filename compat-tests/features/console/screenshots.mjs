@@ -1,18 +1,15 @@
 /** Regenerates the screenshots in docs/console.md and the README. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { aptInstall, launchChromium } from '../../harness/chromium.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { npmInstall, run } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { aptInstall, launchChromium } from '../../harness/chromium.ts';
+import { npmInstall, run } from '../../harness/install.ts';
 import { fill, largeTopic } from './data.mjs';
 import { registerSchemas, subject } from './schemas.mjs';
 
 const folder = join(root, 'docs', 'console');
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('features/console');
 aptInstall('fonts-inter', 'fonts-jetbrains-mono', 'pngquant');
 const broker = await startSamsaWithHttp();
 const browser = await launchChromium(await import('playwright-core'));

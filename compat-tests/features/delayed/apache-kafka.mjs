@@ -3,12 +3,9 @@
  * that only Samsa supports. Samsa is then started on the directory again.
  */
 import assert from 'node:assert/strict';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
+import { Cluster } from '../../harness/cluster.ts';
 
-ensureInstalled();
-await ensureBuilt();
-const { queue } = await import('../../../dist/queue/index.js');
+const { queue } = await import('samsa-kafka/queue');
 const cluster = new Cluster();
 const using = async (options, work) => {
   const jobs = queue('jobs', { brokers: cluster.address, ...options });

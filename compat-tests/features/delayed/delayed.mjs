@@ -11,10 +11,9 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { randomFrom } from '../../harness/random.mjs';
-import { leave, until } from '../../harness/scenarios.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { randomFrom } from '../../harness/random.ts';
+import { leave, until } from '../../harness/wait.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -35,9 +34,7 @@ const slowdown = Number(options.slowdown);
 const spreadMs = (count / Number(options.rate)) * 1000;
 const random = randomFrom(1);
 
-ensureInstalled();
-await ensureBuilt();
-const { queue } = await import('../../../dist/queue/index.js');
+const { queue } = await import('samsa-kafka/queue');
 const { default: kafkajs } = await import('kafkajs');
 const settings = ['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'];
 const cluster = new Cluster({ settings: [...settings, 'offsets.topic.num.partitions=1'], under: tmpdir() });

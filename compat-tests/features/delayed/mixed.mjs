@@ -5,9 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { until } from '../../harness/wait.ts';
 
 const [SAMSA, KAFKA] = [1, 2];
 const SCHEDULER = '__scheduled_messages';
@@ -15,9 +14,7 @@ const SCHEDULER = '__scheduled_messages';
 const DELAY_MS = 45_000;
 const TIMEOUT_MS = 120_000;
 
-ensureInstalled();
-await ensureBuilt();
-const { queue } = await import('../../../dist/queue/index.js');
+const { queue } = await import('samsa-kafka/queue');
 const { default: kafkajs } = await import('kafkajs');
 const cluster = new Cluster();
 let admin;

@@ -7,18 +7,15 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { folder, javaClassPath, pythonWith } from '../../harness/tools.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { folder, javaClassPath, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 const COUNT = 200;
 const DELAY_MS = 2000;
 const TIMEOUT_MS = 300_000;
 const MODES = ['plain', 'idempotent', 'aborted', 'committed', 'last'];
 
-ensureInstalled();
-await ensureBuilt();
 const clients = {
   java: ['java', ...quickJvm, '-cp', javaClassPath(), folder('features/delayed', 'Scheduling.java')],
   librdkafka: [pythonWith('clients/librdkafka'), folder('features/delayed', 'scheduling.py')],

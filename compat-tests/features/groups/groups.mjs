@@ -11,9 +11,9 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { step } from '../../harness/scenarios.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { step } from '../../harness/wait.ts';
 import { findDoubles, installMembers, startMember, Watch } from './members.mjs';
 
 /** For each group, the combinations of client library and group protocol that its members use, in round-robin order. */
@@ -43,8 +43,6 @@ const { values: options } = parseArgs({
 const names = options.only.split(',');
 const SESSION_MS = 20_000;
 
-ensureInstalled();
-await ensureBuilt();
 const programs = installMembers(...names.flatMap((name) => GROUPS[name].map((kind) => kind.split(' ')[0])));
 const cluster = new Cluster({
   settings: [

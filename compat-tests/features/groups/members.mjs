@@ -1,8 +1,8 @@
 /** Group members running as child processes, and a checker for their timestamped events. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../../harness/tools.mjs';
+import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 /** The command that starts a member, by client. Arguments: `ADDRESS GROUP TOPIC key=value…`. */
 const PROGRAMS = {
@@ -10,7 +10,6 @@ const PROGRAMS = {
   librdkafka: () => [pythonWith('clients/librdkafka'), '-B', folder('features/groups', 'librdkafka_member.py')],
   'franz-go': () => [goBuild('clients/franz-go'), 'member'],
   kafkajs() {
-    npmInstall('clients/kafkajs');
     return [process.execPath, folder('clients/kafkajs', 'member.mjs')];
   },
   'kafka-python': () => [pythonWith('clients/kafka-python'), '-B', folder('features/groups', 'kafka_python_member.py')],

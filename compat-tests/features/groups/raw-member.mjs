@@ -2,7 +2,7 @@
  * A consumer group member (KIP-848) implemented with raw protocol requests. It revokes partitions immediately and
  * honors the heartbeat interval.
  */
-import { Raw } from '../../harness/raw.mjs';
+import { Raw } from '../../harness/raw/connection.ts';
 
 /** The retriable error codes: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR. */
 const PASSING = new Set([14, 15, 16]);

@@ -3,9 +3,15 @@
  * heartbeats in the background.
  */
 import assert from 'node:assert/strict';
-import { buildBatch } from '../../../dist/protocol/index.js';
-import { until } from '../../harness/scenarios.mjs';
-import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from '../../harness/streams-member.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import {
+  coordinatorReady,
+  countingTopology,
+  joining,
+  StreamsMember,
+  settle,
+} from '../../harness/raw/streams-member.ts';
+import { until } from '../../harness/wait.ts';
 import { RawMember } from './raw-member.mjs';
 
 const SESSION_MS = 900_000;

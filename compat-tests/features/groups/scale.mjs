@@ -4,17 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { STALL_MS, step, until } from '../../harness/scenarios.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { STALL_MS, step, until } from '../../harness/wait.ts';
 
 const MEMORY_MB = 300;
 /** The limit assumes Node 20's young generation of 48 MB. Node 24 takes up to 192 MB, depending on the machine's memory. */
 const NODE_ARGS = ['--max-semi-space-size=16'];
 
-ensureInstalled();
-await ensureBuilt();
-const { Raw } = await import('../../harness/raw.mjs');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const { RawMember } = await import('./raw-member.mjs');
 
 const cases = {

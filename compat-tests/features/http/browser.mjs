@@ -7,11 +7,10 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { chromiumOptions } from '../../harness/chromium.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { isShort, until } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { chromiumOptions } from '../../harness/chromium.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { isShort, until } from '../../harness/wait.ts';
 
 const killsEach = 2;
 const recordsBetweenKills = 300;
@@ -27,9 +26,6 @@ const allLimitMs = 120_000;
 /** The session timeout: how long a group waits for its former members after the broker has been killed. */
 const sessionMs = 3000;
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('features/http');
 const { launch } = await import('puppeteer-core');
 
 /** Serves a page from another origin, like a development server. */

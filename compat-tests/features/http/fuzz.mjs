@@ -7,9 +7,8 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { pythonWith } from '../../harness/tools.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { pythonWith } from '../../harness/install.ts';
 
 const examples = process.env.EXAMPLES ?? '100';
 const seed = process.env.SEED ?? '1';
@@ -22,8 +21,6 @@ const checks = [
   'unsupported_method',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 const python = pythonWith('features/http');
 // Shorten the wait for records, so that the fuzzer can send more requests in the available time.
 const broker = await startSamsaWithHttp({ settings: ['http.consume.max.wait.ms=20'] });

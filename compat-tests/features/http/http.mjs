@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import autocannon from 'autocannon';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
 import { paced } from './paced.mjs';
 
 const batch = 100;
@@ -16,8 +16,6 @@ const valueBytes = 100;
 const loadS = Number(process.env.LOAD_SECONDS ?? 8);
 
 let [passed, failed] = [0, 0];
-ensureInstalled();
-await ensureBuilt();
 
 const broker = await startSamsaWithHttp();
 const { url } = broker;

@@ -4,15 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { chromiumOptions } from '../../harness/chromium.mjs';
-import { loginSettings, startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { runScenarios } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { loginSettings, startSamsaWithHttp } from '../../harness/broker.ts';
+import { chromiumOptions } from '../../harness/chromium.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { runScenarios } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('features/http');
 const { launch } = await import('puppeteer-core');
 
 const broker = await startSamsaWithHttp({ settings: loginSettings });

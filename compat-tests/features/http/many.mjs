@@ -6,9 +6,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { WebSocket } from 'ws';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { until } from '../../harness/wait.ts';
 
 const consumers = Number(process.env.CONSUMERS ?? 1000);
 const records = Number(process.env.RECORDS ?? 1000);
@@ -26,8 +25,6 @@ const limitMs = 300_000;
 /** The number of Linux clock ticks per second. /proc reports CPU time in these ticks. */
 const ticksPerSecond = 100;
 
-ensureInstalled();
-await ensureBuilt();
 const broker = await startSamsaWithHttp();
 const { url } = broker;
 try {

@@ -13,22 +13,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs, promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
-import { folder, groupsClassPath, pythonWith, streamsClassPath } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startKafka } from '../../harness/broker.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { folder, groupsClassPath, pythonWith, streamsClassPath } from '../../harness/install.ts';
+import { quickJvm, startJavaProcess, startJavaService } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
-const { Raw } = await import('../../harness/raw.mjs');
-const { tlsListener } = await import('../../harness/tls.mjs');
-const { batches, records } = await import('../../../dist/protocol/index.js');
+const { Raw } = await import('../../harness/raw/connection.ts');
+const { tlsListener } = await import('../../harness/tls.ts');
+const { batches, records } = await import('samsa-kafka/protocol');
 
 const { short } = parseArgs({ options: { short: { type: 'boolean' } } }).values;
 const fullStep = short ? () => {} : step;
@@ -75,7 +71,9 @@ const exec = async (program, args, input) => {
 const samsa = (at, line, input) =>
   exec(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...line.split(' '), '-b', at.address], input);
 const read = async (at, count) =>
-  (await exec(python, [folder('features/mirror', 'read.py'), at.address, 'readers', 'lines', `${count}`])).trim().split('\n');
+  (await exec(python, [folder('features/mirror', 'read.py'), at.address, 'readers', 'lines', `${count}`]))
+    .trim()
+    .split('\n');
 const startApp = (at, state) =>
   startJavaProcess(classPath, 'WordCount', [at.address, 'count', join(home, state), 'lines', 'counts', 'classic']);
 

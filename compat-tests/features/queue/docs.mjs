@@ -8,13 +8,11 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { aptInstall } from '../../harness/chromium.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { aptInstall } from '../../harness/chromium.ts';
+import { step, until } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
 if (!existsSync('/usr/bin/jq')) aptInstall('jq');
 const blocks = [...readFileSync(join(root, 'docs', 'queues.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms)];
 const project = mkdtempSync(join(tmpdir(), 'samsa-queue-docs-'));

@@ -4,7 +4,7 @@
  */
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { queue } from '../../../dist/queue/index.js';
+import { queue } from 'samsa-kafka/queue';
 
 const [brokers, name, file, lockMs] = process.argv.slice(2);
 const events = openSync(file, 'a');

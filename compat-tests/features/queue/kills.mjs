@@ -13,10 +13,9 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { randomFrom } from '../../harness/random.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { randomFrom } from '../../harness/random.ts';
+import { until } from '../../harness/wait.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -34,9 +33,7 @@ const random = randomFrom(Number(options.seed));
 /** A monotonic clock shared by all processes on this machine. */
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
-ensureInstalled();
-await ensureBuilt();
-const { queue } = await import('../../../dist/queue/index.js');
+const { queue } = await import('samsa-kafka/queue');
 const cluster = new Cluster({
   settings: [
     ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],

@@ -1,7 +1,7 @@
 /**
  * `stuck-worker.mjs ADDRESS QUEUE`: a worker whose handler returns only when its signal is aborted. Prints each event.
  */
-import { queue } from '../../../dist/queue/index.js';
+import { queue } from 'samsa-kafka/queue';
 
 const [brokers, name] = process.argv.slice(2);
 const worker = queue(name, { brokers }).process(({ signal }) => {

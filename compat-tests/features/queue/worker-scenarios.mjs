@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { queue, Reject } from '../../../dist/queue/index.js';
-import { fresh, until } from '../../harness/scenarios.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { queue, Reject } from 'samsa-kafka/queue';
+import { folder } from '../../harness/install.ts';
+import { fresh, until } from '../../harness/wait.ts';
 
 /** A short lock duration that still gives a worker on a busy machine enough time to renew the lock. */
 export const SHORT_LOCK_MS = 3000;

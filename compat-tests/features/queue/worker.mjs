@@ -4,16 +4,12 @@
  *   --only samsa|kafka
  */
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
 import { importBundled } from '../../harness/bundle.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
 
 const { values: options } = parseArgs({ options: { only: { type: 'string' } } });
 const LIMIT_MS = 120_000;
 
-ensureInstalled();
-await ensureBuilt();
 const { adminOf } = await importBundled('compat-tests/features/queue/admin.ts', 'queue-admin');
 const { SHORT_LOCK_MS, workerScenarios } = await import('./worker-scenarios.mjs');
 const settings = [

@@ -10,11 +10,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startBroker, startCluster } from '../../../dist/index.js';
-import { queue } from '../../../dist/queue/index.js';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { resetClassPath } from '../../harness/tools.mjs';
+import { startBroker, startCluster } from 'samsa-kafka';
+import { queue } from 'samsa-kafka/queue';
+import { resetClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { step, until } from '../../harness/wait.ts';
 
 const LIMIT_MS = 180_000;
 const CONSUMERS = ['consumer', 'share', 'queue'];

@@ -5,14 +5,10 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { loginSettings, startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { runScenarios } from '../../harness/scenarios.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { loginSettings, startSamsaWithHttp } from '../../harness/broker.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { runScenarios } from '../../harness/wait.ts';
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('features/rest-proxy');
 const KafkaRest = createRequire(import.meta.url)('kafka-rest');
 
 const broker = await startSamsaWithHttp({ settings: loginSettings });

@@ -8,12 +8,11 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { confluentClassPath, flinkAvroClassPath, folder, npmInstall, pythonWith } from '../../harness/tools.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { confluentClassPath, flinkAvroClassPath, folder, npmInstall, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { freePort } from '../../harness/ports.ts';
+import { step, until } from '../../harness/wait.ts';
 import { avroPairs } from './avro-pairs.mjs';
 
 const parts = (process.env.ONLY ?? 'java,python,values,node,flink').split(',');
@@ -21,8 +20,6 @@ const pairCount = Number(process.env.PAIRS ?? 400);
 const run = (command, args) => promisify(execFile)(command, args, { maxBuffer: 1 << 28, timeout: 300_000 });
 const java = (classPath, ...args) => run('java', [...quickJvm, '-cp', classPath, ...args]);
 
-ensureInstalled();
-await ensureBuilt();
 const url = `http://127.0.0.1:${await freePort()}`;
 const broker = await startSamsaWithHttp({ settings: [`schema.registry.listeners=${url}`] });
 
@@ -62,12 +59,16 @@ async function verdicts() {
 }
 
 async function values() {
-  const args = [folder('features/schemas', 'values.py'), broker.url, process.env.VALUES ?? '10000', process.env.SEED ?? '1'];
+  const args = [
+    folder('features/schemas', 'values.py'),
+    broker.url,
+    process.env.VALUES ?? '10000',
+    process.env.SEED ?? '1',
+  ];
   console.log((await run(pythonWith('features/schemas'), args)).stdout.trim());
 }
 
 async function node() {
-  npmInstall('features/schemas');
   const { COMPATIBILITY, SchemaRegistry, SchemaType } = await import('@kafkajs/confluent-schema-registry');
   const value = { name: 'Ada' };
   const schemas = {
@@ -110,7 +111,13 @@ const steps = [
   [
     'python',
     "Confluent's Python serializers work",
-    () => run(pythonWith('features/schemas'), [folder('features/schemas', 'serializers.py'), broker.address, url, broker.url]),
+    () =>
+      run(pythonWith('features/schemas'), [
+        folder('features/schemas', 'serializers.py'),
+        broker.address,
+        url,
+        broker.url,
+      ]),
   ],
   ['values', 'random values are decoded and encoded exactly as in the Python libraries', values],
   ['node', '@kafkajs/confluent-schema-registry works', node],

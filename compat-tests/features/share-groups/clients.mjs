@@ -7,9 +7,7 @@
  *   --only TEXT             the scenarios whose name contains TEXT
  */
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
 import { clientNames, startClient } from './workers.mjs';
 
 const { values: options } = parseArgs({
@@ -20,8 +18,6 @@ const { values: options } = parseArgs({
   },
 });
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { quickSettings } = await import('./queue.mjs');
 const { notFor, runScenarios } = await import('./scenarios.mjs');

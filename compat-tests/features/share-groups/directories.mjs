@@ -7,17 +7,14 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startKafka } from '../../harness/kafka.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
-import { run } from '../../harness/tools.mjs';
-import { startToolbox } from '../../comparison/tools/toolbox.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startKafka, startSamsa } from '../../harness/broker.ts';
+import { run } from '../../harness/install.ts';
+import { startToolbox } from '../../harness/java/toolbox.ts';
+import { freePort } from '../../harness/ports.ts';
+import { step, until } from '../../harness/wait.ts';
 import { startClient } from './workers.mjs';
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');

@@ -6,10 +6,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { kafkaTestsClassPath } from '../../harness/tools.mjs';
+import { kafkaTestsClassPath } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { until } from '../../harness/wait.ts';
 
 const suites = [
   'ShareGroupHeartbeatRequestTest',
@@ -18,9 +17,7 @@ const suites = [
   'ShareFetchAcknowledgeRequestTest',
 ];
 
-ensureInstalled();
-await ensureBuilt();
-const { startCluster } = await import('../../../dist/index.js');
+const { startCluster } = await import('samsa-kafka');
 const { Queue } = await import('./queue.mjs');
 
 let cluster;

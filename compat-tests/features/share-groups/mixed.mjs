@@ -3,13 +3,10 @@
  * and the group coordinator run on one kind of broker, and the share coordinator on the other. Then a queue's leader
  * and coordinators move to the other kind.
  */
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { step, until } from '../../harness/scenarios.mjs';
+import { Cluster } from '../../harness/cluster.ts';
+import { step, until } from '../../harness/wait.ts';
 import { startClient } from './workers.mjs';
 
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');

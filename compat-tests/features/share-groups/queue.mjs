@@ -3,9 +3,9 @@
  * work with any broker or cluster.
  */
 import assert from 'node:assert/strict';
-import { batches, buildBatch, records } from '../../../dist/protocol/index.js';
-import { Raw } from '../../harness/raw.mjs';
-import { fresh, until } from '../../harness/scenarios.mjs';
+import { batches, buildBatch, records } from 'samsa-kafka/protocol';
+import { Raw } from '../../harness/raw/connection.ts';
+import { fresh, until } from '../../harness/wait.ts';
 
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 };
 const GROUP_RESOURCE = 32;

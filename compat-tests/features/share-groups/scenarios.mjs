@@ -4,7 +4,7 @@
  * waits for a final "end" record or for a lag of 0.
  */
 import assert from 'node:assert/strict';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 import { numbered, once, Queue } from './queue.mjs';
 
 const INVALID_RECORD_STATE = 121;

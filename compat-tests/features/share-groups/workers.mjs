@@ -7,10 +7,11 @@
  *   commit NAME                                      the error codes of rejected acknowledgements
  *   close NAME
  */
-import { startJavaService } from '../../harness/java-service.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { startService } from '../../harness/service.mjs';
-import { folder, goBuild, pythonWith, shareGroupsClassPath } from '../../harness/tools.mjs';
+
+import { folder, goBuild, pythonWith, shareGroupsClassPath } from '../../harness/install.ts';
+import { startJavaService } from '../../harness/java/jvm.ts';
+import { startService } from '../../harness/service.ts';
+import { until } from '../../harness/wait.ts';
 
 const programs = {
   java: (address) => startJavaService(shareGroupsClassPath(), 'Workers', [], [address]),

@@ -17,14 +17,14 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { installProgram } from '../../harness/programs.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { STALL_MS, step, until } from '../../harness/scenarios.mjs';
-import { startSeaweedFs } from '../../harness/seaweedfs.mjs';
-import { tieredStorageClassPath } from '../../harness/tools.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { tieredStorageClassPath } from '../../harness/install.ts';
+import { startJavaService } from '../../harness/java/jvm.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { startSeaweedFs } from '../../harness/seaweedfs.ts';
+import { STALL_MS, step, until } from '../../harness/wait.ts';
 import { assertDone, createTopic, listOffset, MARKS } from './requests.mjs';
 
 const { values: options } = parseArgs({

@@ -6,11 +6,10 @@
  *   --only CLIENT,…      selects clients
  */
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsa } from '../../harness/broker.mjs';
-import { fresh } from '../../harness/scenarios.mjs';
-import { startService } from '../../harness/service.mjs';
-import { npmInstall } from '../../harness/tools.mjs';
+import { startSamsa } from '../../harness/broker.ts';
+import { npmInstall } from '../../harness/install.ts';
+import { startService } from '../../harness/service.ts';
+import { fresh } from '../../harness/wait.ts';
 import { programs } from './programs.mjs';
 import { readByAll, scenarios } from './scenarios.mjs';
 
@@ -19,12 +18,9 @@ const scenarioLimitMs = 60_000;
 const { values: options } = parseArgs({ options: { against: { type: 'string' }, only: { type: 'string' } } });
 const names = options.only?.split(',') ?? Object.keys(programs);
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
 const commands = new Map(names.map((name) => [name, programs[name]()]));
 const broker = options.against === undefined ? await startSamsa() : { address: options.against, stop: async () => {} };
-const { observe } = await import('../../clients/kafkajs/observer.mjs');
+const { observe } = await import('../../clients/kafkajs/observer.ts');
 const observer = await observe(broker.address);
 const clients = new Map();
 let failed = 0;

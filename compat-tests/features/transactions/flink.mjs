@@ -7,12 +7,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { runTool } from '../../clients/java/tools.mjs';
-import { startMortalBroker } from '../../harness/broker-on.mjs';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
-import { flinkClassPath, npmInstall } from '../../harness/tools.mjs';
+import { startMortalBroker } from '../../harness/broker.ts';
+import { flinkClassPath, npmInstall } from '../../harness/install.ts';
+import { startJavaProcess } from '../../harness/java/jvm.ts';
+import { runTool } from '../../harness/java/run-tool.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 
 const count = 6000;
 const perSecond = 500;
@@ -21,10 +20,7 @@ const opens = ['java.lang', 'java.util', 'java.time', 'java.util.concurrent'].ma
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
 );
 
-ensureInstalled();
-await ensureBuilt();
-npmInstall('clients/kafkajs');
-const { observe } = await import('../../clients/kafkajs/observer.mjs');
+const { observe } = await import('../../clients/kafkajs/observer.ts');
 const classPath = flinkClassPath();
 const home = mkdtempSync(join(tmpdir(), 'flink-'));
 const broker = await startMortalBroker(process.env.AGAINST ?? 'samsa');

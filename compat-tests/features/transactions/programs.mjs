@@ -1,5 +1,5 @@
-import { quickJvm } from '../../harness/jvm.mjs';
-import { folder, goBuild, javaClassPath, pythonWith } from '../../harness/tools.mjs';
+import { folder, goBuild, javaClassPath, pythonWith } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
 
 /** The command that starts each client's test program. The broker address is appended as the last argument. */
 export const programs = {

@@ -11,14 +11,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startMortalBroker } from '../../harness/broker-on.mjs';
-import { startJavaProcess } from '../../harness/java-process.mjs';
-import { startJavaService } from '../../harness/java-service.mjs';
-import { Cluster } from '../../harness/nodes.mjs';
-import { randomFrom } from '../../harness/random.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { streamsClassPath } from '../../harness/tools.mjs';
+import { startMortalBroker } from '../../harness/broker.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { streamsClassPath } from '../../harness/install.ts';
+import { startJavaProcess, startJavaService } from '../../harness/java/jvm.ts';
+import { randomFrom } from '../../harness/random.ts';
+import { until } from '../../harness/wait.ts';
 
 const kind = process.env.AGAINST ?? 'samsa';
 const seeds = Number(process.env.SEEDS ?? 10);
@@ -48,10 +46,8 @@ const clusterSettings = [
   'transaction.state.log.num.partitions=3',
 ];
 
-ensureInstalled();
-await ensureBuilt();
 // This module depends on the build output, so it is imported dynamically once the build has finished.
-const { Raw } = await import('../../harness/raw.mjs');
+const { Raw } = await import('../../harness/raw/connection.ts');
 const classPath = streamsClassPath();
 let failed = 0;
 for (let seed = firstSeed; seed < firstSeed + seeds + classicSeeds; seed++) {

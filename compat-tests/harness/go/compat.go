@@ -1,4 +1,4 @@
-// Package compat has the records of support/records.mjs, and the runner of scenarios of support/scenarios.mjs.
+// Package compat has the records of clients/records.ts, and the commands of clients/clients.ts.
 package compat
 
 import (
@@ -13,7 +13,6 @@ import (
 const (
 	Count          = 200
 	FirstTimestamp = int64(1_700_000_000_000)
-	limit          = 60 * time.Second
 )
 
 type Header struct {
@@ -67,7 +66,7 @@ func same(read, wanted []byte) bool {
 	return (read == nil) == (wanted == nil) && bytes.Equal(read, wanted)
 }
 
-// Scenario is one line of a suite's outcome.
+// Scenario is one test of a client.
 type Scenario struct {
 	Name string
 	Run  func() error
@@ -79,27 +78,27 @@ type Command func(words []string) (string, error)
 // Commands of a service, which is given the broker's address.
 type Commands func(address string) map[string]Command
 
-// Main runs what the command line asks for, which may be the name of a service.
+// Main serves the commands that the first argument selects: "client", or the name of another service.
 func Main(suite func(address string) []Scenario, produce, consume func(address, topic string) error, services map[string]Commands) {
-	command, address, topics := os.Args[1], os.Args[2], os.Args[3:]
-	if command == "suite" {
-		run(suite(address))
+	service, address := os.Args[1], os.Args[2]
+	if service != "client" {
+		serve(services[service](address))
 	}
-	if commands, found := services[command]; found {
-		serve(commands(address))
+	var names []string
+	scenarios := map[string]func() error{}
+	for _, scenario := range suite(address) {
+		names = append(names, scenario.Name)
+		scenarios[scenario.Name] = scenario.Run
 	}
-	work, done := produce, "written"
-	if command == "consume" {
-		work, done = consume, "read"
-	}
-	var scenarios []Scenario
-	for _, topic := range topics {
-		scenarios = append(scenarios, Scenario{topic + " " + done, func() error { return work(address, topic) }})
-	}
-	run(scenarios)
+	serve(map[string]Command{
+		"list":    func([]string) (string, error) { return strings.Join(names, "\t"), nil },
+		"run":     func(words []string) (string, error) { return "", scenarios[strings.Join(words, " ")]() },
+		"produce": func(words []string) (string, error) { return "", produce(address, words[0]) },
+		"consume": func(words []string) (string, error) { return "", consume(address, words[0]) },
+	})
 }
 
-// serve answers each line of the standard input, a command and its words, with `ok …` or `error …`.
+// serve responds to each line of the standard input, a command and its words, with `ok …` or `error …`.
 func serve(commands map[string]Command) {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words := strings.Fields(lines.Text())
@@ -109,33 +108,6 @@ func serve(commands map[string]Command) {
 		} else {
 			fmt.Println("error", strings.ReplaceAll(err.Error(), "\n", " | "))
 		}
-	}
-	os.Exit(0)
-}
-
-func run(scenarios []Scenario) {
-	failed := 0
-	for _, scenario := range scenarios {
-		if !strings.Contains(scenario.Name, os.Getenv("SCENARIO")) {
-			continue
-		}
-		outcome := make(chan error, 1)
-		go func() { outcome <- scenario.Run() }()
-		var err error
-		select {
-		case err = <-outcome:
-		case <-time.After(limit):
-			err = fmt.Errorf("not done within %s", limit)
-		}
-		if err == nil {
-			fmt.Printf("ok %s\n", scenario.Name)
-		} else {
-			failed++
-			fmt.Printf("not ok %s: %s\n", scenario.Name, strings.ReplaceAll(err.Error(), "\n", " | "))
-		}
-	}
-	if failed > 0 {
-		os.Exit(1)
 	}
 	os.Exit(0)
 }

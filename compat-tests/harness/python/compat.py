@@ -1,6 +1,5 @@
-"""The records of support/records.mjs, and the runner of scenarios of support/scenarios.mjs."""
+"""What the Python programs share: the records of clients/records.ts, and the commands of clients/clients.ts."""
 
-import concurrent.futures
 import itertools
 import os
 import sys
@@ -9,7 +8,6 @@ import traceback
 
 COUNT = 200
 FIRST_TIMESTAMP = 1_700_000_000_000
-LIMIT_S = 60
 
 
 def record_at(topic, offset):
@@ -28,43 +26,30 @@ def verify(topic, offset, key, value, headers, timestamp):
         assert is_ == should, f"{topic}@{offset}: {name} is {str(is_)[:80]}"
 
 
-def run(scenarios):
-    """Runs {name: function}; prints `ok NAME` or `not ok NAME: why`, and ends the process."""
-    failed = False
-    for name, scenario in scenarios.items():
-        if os.environ.get("SCENARIO", "") not in name:
-            continue
-        # A thread each: one that hangs is left behind.
-        pool = concurrent.futures.ThreadPoolExecutor(1)
-        try:
-            pool.submit(scenario).result(LIMIT_S)
-            print(f"ok {name}", flush=True)
-        except BaseException as failure:
-            failed = True
-            frames = [f"{f.filename.rsplit('/')[-1]}:{f.lineno}" for f in traceback.extract_tb(failure.__traceback__)[-3:]]
-            why = f"{type(failure).__name__} {failure} at {', '.join(frames)}".replace("\n", " | ")
-            print(f"not ok {name}: {why}", flush=True)
-    os._exit(1 if failed else 0)
-
-
-def arguments(suite, produce, consume):
-    """Runs what the command line asks for."""
-    command, address, *topics = sys.argv[1:]
-    if command == "suite":
-        run(suite(address))
-    if command == "produce":
-        run({f"{topic} written": lambda topic=topic: produce(address, topic) for topic in topics})
-    run({f"{topic} read": lambda topic=topic: consume(address, topic) for topic in topics})
+def serve_client(suite, produce, consume):
+    """Serves a client's commands. `suite` maps an address to {name: function}."""
+    _, address = sys.argv[1:]
+    scenarios = suite(address)
+    serve(
+        {
+            "list": lambda: "\t".join(scenarios),
+            "run": lambda *words: scenarios[" ".join(words)](),
+            "produce": lambda topic: produce(address, topic),
+            "consume": lambda topic: consume(address, topic),
+        }
+    )
 
 
 def serve(commands):
-    """Answers each line of the standard input, a command and its words, with `ok …` or `error …`."""
+    """Responds to each line of the standard input, a command and its words, with `ok …` or `error …`."""
     for line in sys.stdin:
         command, *words = line.split()
         try:
             answer = commands[command](*words)
             print("ok", "" if answer is None else answer, flush=True)
         except Exception as failure:
+            if isinstance(failure, AssertionError):
+                traceback.print_exc()
             print("error", type(failure).__name__, str(failure).replace("\n", " "), flush=True)
     os._exit(0)
 

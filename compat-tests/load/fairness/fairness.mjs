@@ -16,9 +16,8 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { until } from '../../harness/scenarios.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { until } from '../../harness/wait.ts';
 
 const waitLimitMs = 2000;
 const usualMemoryLimitMb = 500;
@@ -49,8 +48,6 @@ class HealthyClient {
   }
 }
 
-ensureInstalled();
-await ensureBuilt();
 const words = process.argv.slice(2);
 let failed = 0;
 for (const file of readdirSync(new URL('cases', import.meta.url)).sort()) {

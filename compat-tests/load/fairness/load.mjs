@@ -1,6 +1,6 @@
 /** Helpers for sending large requests. To save CPU time, responses are only counted, not decoded. */
 import { connect } from 'node:net';
-import { codec, inVersions, messageNamed, Writer } from '../../../dist/protocol/index.js';
+import { codec, inVersions, messageNamed, Writer } from 'samsa-kafka/protocol';
 
 const responseTimeoutMs = 120_000;
 

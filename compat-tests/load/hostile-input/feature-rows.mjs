@@ -10,10 +10,10 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildBatch, errorName, messageNamed } from '../../../dist/protocol/index.js';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { buildBatch, errorName, messageNamed } from 'samsa-kafka/protocol';
+import { root } from '../../../scripts/project.mjs';
+import { until } from '../../harness/wait.ts';
 import { framed } from '../fairness/load.mjs';
-import { until } from '../../harness/scenarios.mjs';
 import { exchange } from './kafka-rows.mjs';
 import { password, users } from './target.mjs';
 

@@ -7,7 +7,6 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { ensureBuilt, ensureInstalled } from '../../../scripts/bootstrap.mjs';
 import { importBundled } from '../../harness/bundle.mjs';
 
 /** The threat model rules out stalls of several seconds, but not delays of a second or two (docs/security.md). */
@@ -28,8 +27,6 @@ const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
   options: { attack: { type: 'string', default: '' }, table: { type: 'string' }, verbose: { type: 'boolean' } },
 });
-ensureInstalled();
-await ensureBuilt();
 // These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');

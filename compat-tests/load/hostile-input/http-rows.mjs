@@ -4,7 +4,7 @@
  */
 import { request as httpRequest } from 'node:http';
 import { WebSocket } from 'ws';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 import { password, startTarget, users } from './target.mjs';
 
 /**

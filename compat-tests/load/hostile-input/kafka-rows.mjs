@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from '../../../dist/protocol/index.js';
+import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from 'samsa-kafka/protocol';
 import { framed } from '../fairness/load.mjs';
 import { password } from './target.mjs';
 

@@ -196,7 +196,7 @@ async function measure(name, { mib, verbose, 'abandon-ms': abandonMs }) {
     });
     fastify.addHook('onReady', async () => void (own.some(({ url }) => url === '/subjects') && routes.push(...own)));
   });
-  const { startBroker } = await import('../../../dist/index.js');
+  const { startBroker } = await import('samsa-kafka');
   const dataDir = mkdtempSync(join(tmpdir(), 'samsa-registry-'));
   process.on('SIGTERM', () => process.exit(1));
   process.on('exit', () => rmSync(dataDir, { recursive: true, force: true }));

@@ -5,11 +5,11 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { startSamsaWithHttp } from '../../harness/http-broker.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { Raw } from '../../harness/raw.mjs';
-import { fresh, until } from '../../harness/scenarios.mjs';
-import { coordinatorReady } from '../../harness/streams-member.mjs';
+import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Raw } from '../../harness/raw/connection.ts';
+import { coordinatorReady } from '../../harness/raw/streams-member.ts';
+import { fresh, until } from '../../harness/wait.ts';
 
 /** The first user has no ACLs. The second has ACLs that allow everything. */
 export const users = ['mallory', 'alice'];

@@ -10,19 +10,18 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget, targets } from '../../../scripts/release/targets.mjs';
-import { wheelScenarios } from '../python/wheel.mjs';
-import { aptInstall } from '../../harness/chromium.mjs';
+import { aptInstall } from '../../harness/chromium.ts';
 import { release, runIsolated, withContainers } from '../../harness/containers.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { installProgram } from '../../harness/programs.mjs';
-import { folder, npmInstall, run } from '../../harness/tools.mjs';
+import { folder, npmInstall, run } from '../../harness/install.ts';
+import { freePort } from '../../harness/ports.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { wheelScenarios } from '../python/wheel.mjs';
 import { checkSchemas, lintChart } from './chart.mjs';
 import { checkConsole, output, scenario, started } from './support.mjs';
 
 const { short } = parseArgs({ options: { short: { type: 'boolean', default: false } } }).values;
 const MAX_PACKAGES = 30;
 
-npmInstall('clients/kafkajs');
 installProgram('helm');
 installProgram('weed');
 await withContainers(async (home) => {

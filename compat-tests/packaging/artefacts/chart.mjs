@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
 import { version } from '../../../scripts/release/program.mjs';
-import { installProgram } from '../../harness/programs.mjs';
-import { folder, pythonWith, run } from '../../harness/tools.mjs';
+import { folder, pythonWith, run } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
 
 export const NAMESPACE = 'shop';
 

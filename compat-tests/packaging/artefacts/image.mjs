@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { ownTarget } from '../../../scripts/release/targets.mjs';
 import { IMAGE, logOf, podman, stopCleanly, untilHealthy } from '../../harness/containers.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
+import { until } from '../../harness/wait.ts';
 import { checkConsole, kafkajs, scenario } from './support.mjs';
 
 const MAX_IMAGE_BYTES = 200_000_000;

@@ -13,12 +13,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { startSeaweedFs } from '../../harness/seaweedfs.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
+import { startSeaweedFs } from '../../harness/seaweedfs.ts';
+import { until } from '../../harness/wait.ts';
 import { CODEC_TOPICS, checkConsole, kafkajs, output, scenario, started } from './support.mjs';
 
 const CONSOLE = /console and HTTP API on/;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
-import { until } from '../../harness/scenarios.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { folder } from '../../harness/install.ts';
+import { until } from '../../harness/wait.ts';
 
 export const CODEC_TOPICS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'].map((codec) => `matrix.kafkajs.${codec}`);
 

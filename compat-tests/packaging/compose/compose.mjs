@@ -5,14 +5,13 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { release, runIsolated, withContainers } from '../../harness/containers.mjs';
-import { installProgram } from '../../harness/programs.mjs';
-import { folder, npmInstall } from '../../harness/tools.mjs';
+import { folder, npmInstall } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
 
 const projects = folder('packaging/compose', 'projects');
 const given = process.argv.slice(2).map((path) => resolve(path));
 const own = readdirSync(projects).flatMap((name) => (name.endsWith('.yaml') ? join(projects, name) : []));
 
-npmInstall('clients/kafkajs');
 installProgram('docker-compose');
 await withContainers((home) => {
   release(join(home, 'release'), 'image');

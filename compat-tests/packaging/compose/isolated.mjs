@@ -12,10 +12,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { parse } from 'yaml';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { output, scenario } from '../artefacts/support.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { IMAGE, logOf, podman, serveDockerApi, untilHealthy } from '../../harness/containers.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { folder } from '../../harness/install.ts';
+import { output, scenario } from '../artefacts/support.mjs';
 
 const [home, ...files] = process.argv.slice(2);
 await serveDockerApi(home);

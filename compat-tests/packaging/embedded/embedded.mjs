@@ -24,8 +24,8 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { connect as connectTls } from 'node:tls';
 import { parseArgs } from 'node:util';
-import { ensureInstalled, root } from '../../../scripts/bootstrap.mjs';
-import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../../harness/tools.mjs';
+import { ensureInstalled, root } from '../../../scripts/project.mjs';
+import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../../harness/install.ts';
 
 const { values: options } = parseArgs({ options: { short: { type: 'boolean', default: false } } });
 const tools = folder('packaging/embedded', 'node_modules');
@@ -37,7 +37,6 @@ const MAX_TARBALL_BYTES = 5_000_000;
 const MAX_FILES = 300;
 const MAX_PACKAGES = 30;
 
-ensureInstalled();
 const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
 /**
  * The location of the npm installation that started this run. The same npm is used with every Node version under test.
@@ -65,7 +64,9 @@ try {
       runExample('docs/testing.md', file, nodeTest),
     );
   }
-  for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) => /\.test\.[cm]js$/.test(name))) {
+  for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) =>
+    /\.test\.[cm]js$/.test(name),
+  )) {
     await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
   }
   for (const moduleResolution of ['node16', 'bundler', ...(options.short ? [] : ['node10'])]) {

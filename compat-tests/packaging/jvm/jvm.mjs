@@ -6,14 +6,14 @@
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { pinExecutables } from '../../../scripts/release/jvm.mjs';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
+import { cache, folder, jarsOf, once, run } from '../../harness/install.ts';
+import { quickJvm } from '../../harness/java/jvm.ts';
+import { until } from '../../harness/wait.ts';
 import { scenario } from '../artefacts/support.mjs';
-import { quickJvm } from '../../harness/jvm.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { cache, folder, jarsOf, once, run } from '../../harness/tools.mjs';
 import { environment, home, isRunning, launch, startMirror } from './support.mjs';
 
 const project = join(root, 'integrations', 'jvm');
@@ -25,7 +25,11 @@ const filesIn = (directory) =>
 
 const classes = join(cache, 'java-junit');
 const jars = jarsOf('java-junit', join(project, 'pom.xml'));
-const sources = [...filesIn(join(project, 'src')), folder('packaging/jvm', 'RunTests.java'), folder('packaging/jvm', 'Hold.java')];
+const sources = [
+  ...filesIn(join(project, 'src')),
+  folder('packaging/jvm', 'RunTests.java'),
+  folder('packaging/jvm', 'Hold.java'),
+];
 once('java-junit', [join(project, 'pom.xml'), ...sources], classes, () => {
   rmSync(classes, { recursive: true, force: true });
   const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', jars, '-d', classes];
@@ -132,7 +136,12 @@ await scenario(
   "the README's code samples match files that are tested, and the failover example is at most 20 lines long",
   () => {
     const squeeze = (text) => text.replace(/^ +/gm, '');
-    const tested = [...sources, ...filesIn(join(recipe, 'src')), join(recipe, 'pom.xml'), ...filesIn(folder('packaging/jvm'))]
+    const tested = [
+      ...sources,
+      ...filesIn(join(recipe, 'src')),
+      join(recipe, 'pom.xml'),
+      ...filesIn(folder('packaging/jvm')),
+    ]
       .map((path) => squeeze(readFileSync(path, 'utf8')))
       .join('\n');
     const readme = readFileSync(join(project, 'README.md'), 'utf8');

@@ -10,13 +10,13 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
-import { scenario } from '../artefacts/support.mjs';
 import { release } from '../../harness/containers.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { folder, run } from '../../harness/tools.mjs';
+import { folder, run } from '../../harness/install.ts';
+import { until } from '../../harness/wait.ts';
+import { scenario } from '../artefacts/support.mjs';
 import { environment, home, isRunning, launch, startMirror } from './support.mjs';
 
 const { values: options, positionals: words } = parseArgs({

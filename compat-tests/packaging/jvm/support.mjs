@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 
 /** A temporary directory that is removed on exit. */
 export const home = mkdtempSync(join(tmpdir(), 'samsa-jvm-'));

@@ -1,8 +1,8 @@
 /** Unpacks Debian 13 packages into a cached directory, without installing or running any of them. Needs root. */
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { aptInstall } from '../../harness/chromium.mjs';
-import { cache, once, run } from '../../harness/tools.mjs';
+import { aptInstall } from '../../harness/chromium.ts';
+import { cache, once, run } from '../../harness/install.ts';
 
 /** Arguments: the root, the shared directory, the working directory and the command. */
 const ENTER = `set -e; root=$1 shared=$2 cwd=$3; shift 3

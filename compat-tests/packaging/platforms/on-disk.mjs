@@ -8,14 +8,13 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { ensureBuilt, root } from '../../../scripts/bootstrap.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { leave, step, until } from '../../harness/scenarios.mjs';
+import { ensureBuilt, root } from '../../../scripts/project.mjs';
+import { freePort } from '../../harness/ports.ts';
+import { leave, step, until } from '../../harness/wait.ts';
 import { brokerArguments, Workload } from './workload.mjs';
 
 const LIMIT_MS = 300_000;
 
-await ensureBuilt();
 // The arguments, if any, replace the `samsa` command.
 const [command, ...first] =
   process.argv.length > 2 ? process.argv.slice(2) : [process.execPath, join(root, 'dist', 'cli', 'main.js')];

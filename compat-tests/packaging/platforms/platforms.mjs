@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { nodeOf } from '../../../scripts/release/program.mjs';
+import { aptInstall } from '../../harness/chromium.ts';
+import { folder, run } from '../../harness/install.ts';
 import { output, scenario } from '../artefacts/support.mjs';
-import { aptInstall } from '../../harness/chromium.mjs';
-import { folder, run } from '../../harness/tools.mjs';
 import { debianRoot, inRoot } from './debian.mjs';
 import { packageFor } from './package-for.mjs';
 

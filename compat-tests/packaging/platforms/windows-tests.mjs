@@ -5,10 +5,10 @@
 import { copyFileSync, cpSync, existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { installed } from '../../../scripts/release/install.mjs';
 import { nodeOf } from '../../../scripts/release/program.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
 import { Wine } from './wine.mjs';
 
 const home = mkdtempSync(join(tmpdir(), 'samsa-windows-'));

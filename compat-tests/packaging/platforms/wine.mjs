@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync, cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../harness/scenarios.mjs';
-import { cache, once, run } from '../../harness/tools.mjs';
+import { cache, once, run } from '../../harness/install.ts';
+import { until } from '../../harness/wait.ts';
 import { debianRoot, inRoot } from './debian.mjs';
 
 const ENVIRONMENT = {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
-import { fresh, until } from '../../harness/scenarios.mjs';
+import { fresh, until } from '../../harness/wait.ts';
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { folder, run } from '../../harness/install.ts';
 import { scenario } from '../artefacts/support.mjs';
-import { folder, run } from '../../harness/tools.mjs';
 import { installDebian, PROMTOOL } from './machines.mjs';
 
 const RULES = folder('..', 'deploy', 'chart', 'alerts.yaml');

@@ -5,10 +5,10 @@ import http from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { IMAGE, logOf, podman } from '../../harness/containers.mjs';
+import { until } from '../../harness/wait.ts';
 import { NAMESPACE, objectsOf, render } from '../artefacts/chart.mjs';
 import { output } from '../artefacts/support.mjs';
-import { IMAGE, logOf, podman } from '../../harness/containers.mjs';
-import { until } from '../../harness/scenarios.mjs';
 import { GATEWAY } from './network.mjs';
 
 export const ZONE = 'topology.kubernetes.io/zone';

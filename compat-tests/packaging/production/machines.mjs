@@ -1,10 +1,10 @@
 /** Empty Debian machines for the production guide. Each is a container that boots systemd, with its own address. */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { aptInstall } from '../../harness/chromium.mjs';
+import { aptInstall } from '../../harness/chromium.ts';
 import { podman } from '../../harness/containers.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { cache, once, run } from '../../harness/tools.mjs';
+import { cache, once, run } from '../../harness/install.ts';
+import { until } from '../../harness/wait.ts';
 
 const ROOT = join(cache, 'debian');
 /** Prometheus runs outside the machines. Installing it here keeps its service off the machine that runs the tests. */

@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { output } from '../artefacts/support.mjs';
 import { podman } from '../../harness/containers.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
+import { output } from '../artefacts/support.mjs';
 
 const SUBNET = '10.89.7';
 export const GATEWAY = `${SUBNET}.1`;

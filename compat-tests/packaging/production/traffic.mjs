@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
-import { until } from '../../harness/scenarios.mjs';
+import { until } from '../../harness/wait.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
 export const PARTITIONS = 6;

@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
-import { scenario } from '../artefacts/support.mjs';
 import { release } from '../../harness/containers.mjs';
-import { folder, run } from '../../harness/tools.mjs';
+import { folder, run } from '../../harness/install.ts';
+import { scenario } from '../artefacts/support.mjs';
 import { PACKAGE, pip, wheelScenarios } from './wheel.mjs';
 
 /** For each build target, a platform tag that pip reports on that platform. */

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { folder, pythonWith, run } from '../../harness/install.ts';
+import { freePort } from '../../harness/ports.ts';
+import { until } from '../../harness/wait.ts';
 import { output, scenario, started } from '../artefacts/support.mjs';
-import { freePort } from '../../harness/ports.mjs';
-import { until } from '../../harness/scenarios.mjs';
-import { folder, pythonWith, run } from '../../harness/tools.mjs';
 
 export const PACKAGE = join(root, 'integrations', 'python');
 /** The names of the test suites whose Python client libraries are reused here, since they are already installed. */

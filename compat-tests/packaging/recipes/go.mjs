@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { folder } from '../../harness/install.ts';
 import { output, scenario } from '../artefacts/support.mjs';
-import { folder } from '../../harness/tools.mjs';
 
 const cwd = mkdtempSync(join(tmpdir(), 'samsa-go-'));
 const env = { ...process.env, SAMSA_EXECUTABLE: join(cwd, 'samsa') };

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { root } from '../../../scripts/bootstrap.mjs';
-import { checkConsole, kafkajs, output, scenario } from '../artefacts/support.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { IMAGE, podman, serveDockerApi, untilHealthy, withHealthChecks } from '../../harness/containers.mjs';
-import { folder } from '../../harness/tools.mjs';
+import { folder } from '../../harness/install.ts';
+import { checkConsole, kafkajs, output, scenario } from '../artefacts/support.mjs';
 
 const [directory, ...names] = process.argv.slice(2);
 // Disables Ryuk, the container cleanup service, whose image would have to be pulled from a registry.

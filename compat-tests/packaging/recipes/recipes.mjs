@@ -5,13 +5,13 @@
  */
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
-import { scenario } from '../artefacts/support.mjs';
 import { release, runIsolated, withContainers } from '../../harness/containers.mjs';
-import { installProgram } from '../../harness/programs.mjs';
-import { folder, npmInstall, run } from '../../harness/tools.mjs';
+import { folder, npmInstall, run } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { scenario } from '../artefacts/support.mjs';
 
 await withContainers(async (home) => {
   const out = join(home, 'release');
@@ -31,7 +31,6 @@ await withContainers(async (home) => {
   const names = Object.keys(installs).filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
   if (names.length === 0) throw new Error(`no such recipe; the recipes are ${Object.keys(installs).join(', ')}`);
   release(out, ...new Set(names.map((name) => (name === 'nestjs' ? 'package' : 'image'))));
-  npmInstall('clients/kafkajs');
   if (names.includes('compose')) installProgram('docker-compose');
   // Compiling without optimization halves the build time.
   process.env.GOFLAGS = "'-gcflags=all=-N -l' -vet=off";

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
+import { folder, npmInstall } from '../../harness/install.ts';
 import { CODEC_TOPICS, checkConsole, kafkajs, output, scenario, started } from '../artefacts/support.mjs';
-import { folder, npmInstall } from '../../harness/tools.mjs';
 
 const MAIN = join(root, 'dist', 'cli', 'main.js');
 const RUNTIMES = {
@@ -14,7 +14,6 @@ const RUNTIMES = {
 };
 
 npmInstall('packaging/runtimes');
-npmInstall('clients/kafkajs');
 const home = mkdtempSync(join(tmpdir(), 'samsa-runtimes-'));
 // Without these variables, Bun and Deno would write to the user's cache directory and contact their vendors' servers.
 Object.assign(process.env, { XDG_CACHE_HOME: join(home, 'cache'), DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' });

@@ -7,10 +7,10 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { extname, join } from 'node:path';
-import { root } from '../../../scripts/bootstrap.mjs';
+import { root } from '../../../scripts/project.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from '../../features/console/browser.mjs';
-import { step } from '../../harness/scenarios.mjs';
-import { run } from '../../harness/tools.mjs';
+import { run } from '../../harness/install.ts';
+import { step } from '../../harness/wait.ts';
 
 const dist = join(root, '.cache', 'site', 'dist');
 const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { freePort } from '../../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';

@@ -4,7 +4,7 @@
  */
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 

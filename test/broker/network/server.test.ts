@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { freePort } from '../../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { generate } from 'selfsigned';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';

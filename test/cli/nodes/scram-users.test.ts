@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../compat-tests/harness/ports.mjs';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
 const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');

@@ -1,5 +1,5 @@
 /** Helpers shared by the transaction scenarios. */
-import { buildBatch } from '../../../../dist/protocol/index.js';
+import { buildBatch } from 'samsa-kafka/protocol';
 
 export const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 export const NOW = Date.now();

@@ -1,5 +1,5 @@
 /** Scenarios in which a group's offsets are committed as part of a transaction. */
-import { until } from '../../../harness/scenarios.mjs';
+import { until } from '../../../harness/wait.ts';
 import { TOPIC, versions } from './common.mjs';
 
 const GROUP = 'auditors';

@@ -2,7 +2,7 @@
  * Scenarios that compare what `read_committed` and `read_uncommitted` consumers see of open, committed and aborted
  * transactions.
  */
-import { until } from '../../../harness/scenarios.mjs';
+import { until } from '../../../harness/wait.ts';
 import { NOW, ZERO } from './common.mjs';
 
 export async function reads({ ask, request, start, settled }) {

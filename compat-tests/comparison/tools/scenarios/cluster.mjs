@@ -3,7 +3,7 @@
  * kafka-delegation-tokens.
  */
 import assert from 'node:assert/strict';
-import { featureRelease } from '../../../harness/tools.mjs';
+import { featureRelease } from '../../../harness/install.ts';
 
 /** Masks the metadata log's offsets and times, including the padding that depends on their width. */
 const moving = [

@@ -1,5 +1,5 @@
 /** Tests every option of kafka-consumer-groups and kafka-groups, on a dedicated broker that has groups of all types. */
-import { Raw } from '../../../harness/raw.mjs';
+import { Raw } from '../../../harness/raw/connection.ts';
 
 /** Masks classic member IDs, and the column padding that depends on their width. */
 const hides = [/raw-[0-9a-f-]{36}|raw-<id>/g, [/ +/g, ' ']];

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { quickJvm } from '../../../harness/jvm.mjs';
-import { featureRelease, folder, toolsClassPath } from '../../../harness/tools.mjs';
+import { featureRelease, folder, toolsClassPath } from '../../../harness/install.ts';
+import { quickJvm } from '../../../harness/java/jvm.ts';
 
 export default {
   async 'kafka-dump-log --cluster-metadata-decoder: clean on the log and every snapshot'({ run, broker }) {
@@ -57,7 +57,7 @@ export default {
  * check makes several attempts, each in a new JVM.
  */
 function shows(path, command, patterns) {
-  const logging = `-Dlog4j2.configurationFile=${folder('comparison/tools', 'log4j2.properties')}`;
+  const logging = `-Dlog4j2.configurationFile=${folder('harness/java/tools.log4j2.properties')}`;
   const main = [...quickJvm, logging, '-cp', toolsClassPath(), 'org.apache.kafka.shell.MetadataShell'];
   let missing = patterns;
   for (let tries = 0; missing.length > 0 && tries < 12; tries++) {

@@ -2,7 +2,7 @@
  * Tests kafka-get-offsets, kafka-delete-records, kafka-reassign-partitions, kafka-leader-election and kafka-log-dirs.
  */
 import assert from 'node:assert/strict';
-import { until } from '../../../harness/scenarios.mjs';
+import { until } from '../../../harness/wait.ts';
 
 export default {
   async 'kafka-get-offsets: every --time value'({ run }) {

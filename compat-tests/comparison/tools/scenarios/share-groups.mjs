@@ -1,6 +1,6 @@
 /** Tests every option of kafka-share-groups, using a console share consumer as the group member. */
 import assert from 'node:assert/strict';
-import { until } from '../../../harness/scenarios.mjs';
+import { until } from '../../../harness/wait.ts';
 
 export default {
   async 'kafka-share-groups and kafka-console-share-consumer'({ run, file, broker }) {
@@ -63,7 +63,7 @@ export default {
  */
 async function join(address, groupId, topic) {
   // This module depends on the build output, so it is imported dynamically once the build has finished.
-  const { Raw } = await import('../../../harness/raw.mjs');
+  const { Raw } = await import('../../../harness/raw/connection.ts');
   const raw = await Raw.connect(address);
   const beat = (memberEpoch) =>
     raw.request('ShareGroupHeartbeat', 1, { groupId, memberId: 'worker', memberEpoch, subscribedTopicNames: [topic] });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../../scripts/bootstrap.mjs';
+import { root } from '../../../../scripts/project.mjs';
 
 const clusterId = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const directoryId = 'Q1UIpZscRr62diCh2hCYZw';

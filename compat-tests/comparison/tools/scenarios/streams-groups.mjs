@@ -8,9 +8,9 @@ const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interva
 export default {
   async 'kafka-streams-groups'({ run, file, broker }) {
     // These modules depend on the build output, so they are imported dynamically once the build has finished.
-    const { Raw } = await import('../../../harness/raw.mjs');
+    const { Raw } = await import('../../../harness/raw/connection.ts');
     const { coordinatorReady, countingTopology, joining, StreamsMember, settle } = await import(
-      '../../../harness/streams-member.mjs'
+      '../../../harness/raw/streams-member.ts'
     );
     const raw = await Raw.connect(broker.address);
     const request = (...asked) => raw.request(...asked);

@@ -15,8 +15,8 @@ const sorted = { hides, isSorted: true };
 export default {
   async 'kafka-transactions: list, describe, terminate'({ run, broker }) {
     // These modules depend on the build output, so they are imported dynamically once the build has finished.
-    const { RawProducer, settled } = await import('../../../harness/raw-producer.mjs');
-    const { Raw } = await import('../../../harness/raw.mjs');
+    const { RawProducer, settled } = await import('../../../harness/raw/producer.ts');
+    const { Raw } = await import('../../../harness/raw/connection.ts');
     const raw = await Raw.connect(broker.address);
     const request = (...asked) => raw.request(...asked);
     await run('kafka-topics --create --topic booked --partitions 2');
@@ -44,8 +44,8 @@ export default {
   },
 
   async 'kafka-transactions: find and abort a hanging transaction'({ run, broker }) {
-    const { RawProducer, transactionCoordinator } = await import('../../../harness/raw-producer.mjs');
-    const { Raw } = await import('../../../harness/raw.mjs');
+    const { RawProducer, transactionCoordinator } = await import('../../../harness/raw/producer.ts');
+    const { Raw } = await import('../../../harness/raw/connection.ts');
     const raw = await Raw.connect(broker.address);
     const request = (...asked) => raw.request(...asked);
     await run('kafka-topics --create --topic hung --partitions 3');

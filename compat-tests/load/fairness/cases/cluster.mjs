@@ -3,9 +3,9 @@
  * it heartbeats.
  */
 import assert from 'node:assert/strict';
-import { startSamsa } from '../../../harness/broker.mjs';
-import { freePort } from '../../../harness/ports.mjs';
-import { until } from '../../../harness/scenarios.mjs';
+import { startSamsa } from '../../../harness/broker.ts';
+import { freePort } from '../../../harness/ports.ts';
+import { until } from '../../../harness/wait.ts';
 import describeConfigs from './describe-configs.mjs';
 import manyEntries from './many-entries.mjs';
 

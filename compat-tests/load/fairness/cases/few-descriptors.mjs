@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
-import { buildBatch } from '../../../../dist/protocol/index.js';
-import { Raw } from '../../../harness/raw.mjs';
-import { fresh, until } from '../../../harness/scenarios.mjs';
+import { buildBatch } from 'samsa-kafka/protocol';
+import { Raw } from '../../../harness/raw/connection.ts';
+import { fresh, until } from '../../../harness/wait.ts';
 
 /** The broker's file descriptor limit, as set with `ulimit -n`. */
 const descriptors = 256;

@@ -3,8 +3,8 @@
  * decompressed.
  */
 import { gzipSync } from 'node:zlib';
-import { Raw } from '../../../harness/raw.mjs';
-import { GZIP, rawBatch, varint } from '../../../harness/raw-batch.mjs';
+import { GZIP, rawBatch, varint } from '../../../harness/raw/batch.ts';
+import { Raw } from '../../../harness/raw/connection.ts';
 
 const recordCount = 33;
 const valueBytes = 1_000_000;

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import WebSocket from 'ws';
-import { Raw } from '../../../harness/raw.mjs';
-import { GZIP, rawBatch, varint } from '../../../harness/raw-batch.mjs';
-import { until } from '../../../harness/scenarios.mjs';
+import { GZIP, rawBatch, varint } from '../../../harness/raw/batch.ts';
+import { Raw } from '../../../harness/raw/connection.ts';
+import { until } from '../../../harness/wait.ts';
 
 /** A record size just below the default value of `http.consume.max.record.bytes`. */
 const largestBytes = 4_190_000;

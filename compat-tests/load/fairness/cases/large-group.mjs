@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { Raw } from '../../../harness/raw.mjs';
-import { fresh, until } from '../../../harness/scenarios.mjs';
+import { Raw } from '../../../harness/raw/connection.ts';
+import { fresh, until } from '../../../harness/wait.ts';
 
 const members = Number(process.env.MEMBERS ?? 1_500);
 const timeoutMs = 60_000;

@@ -1,0 +1,4 @@
+/** The scenarios are in client.ts. */
+import { testScenarios, useBrokerUnderTest } from '../scenarios.ts';
+
+await testScenarios('platformatic', await useBrokerUnderTest());

@@ -1,0 +1,4 @@
+/** The scenarios are in main.go. */
+import { testScenarios, useBrokerUnderTest } from '../scenarios.ts';
+
+await testScenarios('sarama', await useBrokerUnderTest());

@@ -1,1 +1,0 @@
-export function freePort(range?: { from: number; below: number }): Promise<number>;

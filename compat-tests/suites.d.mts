@@ -1,1 +1,0 @@
-export const suites: Readonly<Record<string, { readonly tier?: string; readonly short?: string }>>;

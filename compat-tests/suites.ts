@@ -1,0 +1,684 @@
+/** The suites of `npm run test:compat`, by folder. README.md explains how to run one and how to add one. */
+
+export interface Suite {
+  /** One line for `npm run test:compat -- list`. */
+  readonly does: string;
+  /** `gate` suites run in `.ci/run`. `nightly` suites run in `test:release`, in `test:nightly`, or when named. */
+  readonly tier: 'gate' | 'nightly';
+  readonly files: string[];
+  /** The suite's options in its full form. */
+  readonly full?: string;
+  /**
+   * The options that replace `full` in the gate, in `test:release` and with `--short`. Add them if the suite takes more
+   * than about 90 s on two cores, or draws new seeds.
+   */
+  readonly short?: string;
+  /** Runs the files in their own network, mount and PID namespaces. This needs Linux and root. */
+  readonly isSandboxed?: boolean;
+  /** A vitest `globalSetup` file. It installs what a sandboxed suite needs, since the sandbox has no network. */
+  readonly setup?: string;
+  /** No other suite runs concurrently, because this one keeps all cores busy or looks for stalls. */
+  readonly isAlone?: boolean;
+  /** An environment variable that points to a program that no package registry has. Without it, the tiers skip the suite. */
+  readonly needs?: string;
+}
+
+type Suites = Record<string, Suite>;
+
+const clients: Suites = {
+  kafkajs: {
+    does: 'topics, records, groups and offsets with kafkajs',
+    tier: 'gate',
+    files: ['clients/kafkajs/kafkajs.test.ts'],
+  },
+  java: {
+    does: "topics, records, groups and offsets with Apache Kafka's Java client and its tools",
+    tier: 'gate',
+    files: ['clients/java/java.test.ts'],
+  },
+  librdkafka: {
+    does: 'topics, records, groups and offsets with librdkafka, through confluent-kafka for Python',
+    tier: 'gate',
+    files: ['clients/librdkafka/librdkafka.test.ts'],
+  },
+  'franz-go': {
+    does: 'topics, records, groups and offsets with franz-go',
+    tier: 'gate',
+    files: ['clients/franz-go/franz-go.test.ts'],
+  },
+  sarama: {
+    does: 'topics, records, groups and offsets with sarama',
+    tier: 'gate',
+    files: ['clients/sarama/sarama.test.ts'],
+  },
+  'kafka-python': {
+    does: 'topics, records, groups and offsets with kafka-python',
+    tier: 'gate',
+    files: ['clients/kafka-python/kafka-python.test.ts'],
+  },
+  aiokafka: {
+    does: 'topics, records, groups and offsets with aiokafka',
+    tier: 'gate',
+    files: ['clients/aiokafka/aiokafka.test.ts'],
+  },
+  platformatic: {
+    does: 'topics, records, groups and offsets with @platformatic/kafka',
+    tier: 'gate',
+    files: ['clients/platformatic/platformatic.test.ts'],
+  },
+  matrix: {
+    does: 'every codec of every client, read by every client',
+    tier: 'gate',
+    files: ['clients/matrix.test.ts'],
+  },
+  tls: {
+    does: 'kafkajs over TLS, with server and client certificates',
+    tier: 'gate',
+    files: ['clients/kafkajs/kafkajs.test.ts'],
+    full: '--tls',
+  },
+  'node-lts': {
+    does: 'kafkajs, with the broker on the newest LTS version of Node',
+    tier: 'gate',
+    files: ['clients/kafkajs/kafkajs.test.ts'],
+    full: '--node-lts',
+  },
+  connect: {
+    does: 'Kafka Connect, while workers and the broker are killed',
+    tier: 'nightly',
+    files: ['clients/connect/connect.mjs'],
+  },
+  'mirror-maker': {
+    does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
+    tier: 'nightly',
+    files: ['clients/mirror-maker/mirror-maker.mjs'],
+    short: 'KILLS=0',
+  },
+  'slow-link': {
+    does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
+    tier: 'nightly',
+    files: ['clients/slow-link/slow-link.mjs'],
+    short: 'librdkafka --groups 2',
+  },
+  karapace: {
+    does: 'the schema registry Karapace; set KARAPACE_PYTHON to a Python that has it installed',
+    tier: 'nightly',
+    files: ['clients/karapace/karapace.mjs'],
+    needs: 'KARAPACE_PYTHON',
+  },
+};
+
+const comparison: Suites = {
+  lock: {
+    does: 'Samsa and Apache Kafka lock each other out of a log directory',
+    tier: 'gate',
+    files: ['comparison/data-directory/lock.mjs'],
+  },
+  'data-directory': {
+    does: 'Samsa opens Apache Kafka data directories, and vice versa',
+    tier: 'gate',
+    files: ['comparison/data-directory/data-directory.mjs'],
+    short: 'ONLY=golden,there-and-back --short',
+  },
+  tools: {
+    does: "Apache Kafka's command line tools; `-- --record` records their output with Apache Kafka",
+    tier: 'gate',
+    files: ['comparison/tools/tools.mjs'],
+  },
+  'log-dirs': {
+    does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
+    tier: 'gate',
+    files: ['comparison/log-dirs/log-dirs.mjs'],
+    short: '--short',
+  },
+  admin: {
+    does: "generated Java Admin client calls, results compared with Apache Kafka's",
+    tier: 'nightly',
+    files: ['comparison/admin/differential.mjs'],
+    short: 'CALLS=80',
+  },
+  differential: {
+    does: 'raw requests of six kinds, responses compared with those of Apache Kafka',
+    tier: 'gate',
+    files: ['comparison/differential/differential.mjs'],
+    short: 'transactions',
+  },
+  compaction: {
+    does: 'logs compacted by Samsa and by Apache Kafka are byte-identical',
+    tier: 'gate',
+    files: ['comparison/compaction/differential.mjs'],
+    short: 'SEED=1 SEEDS=12',
+  },
+  sasl: {
+    does: 'every SASL mechanism, raw and with each client',
+    tier: 'gate',
+    files: ['comparison/sasl/sasl.mjs'],
+  },
+  acls: {
+    does: 'authorization of every API under every ACL matches Apache Kafka; `-- --record` records its responses',
+    tier: 'gate',
+    files: ['comparison/acls/acls.mjs'],
+    short: '--recorded',
+  },
+  'dump-log': {
+    does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
+    tier: 'gate',
+    files: ['comparison/dump-log/differential.mjs'],
+    short: 'DAMAGES=200 SEED=1',
+  },
+  'kafka-3': {
+    does: 'directories of Apache Kafka 3.3 to 3.9 migrate to Samsa and back; `-- 3.3` chooses releases',
+    tier: 'nightly',
+    files: ['comparison/data-directory/kafka-3.mjs'],
+    short: '3.3',
+  },
+  oauth: {
+    does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, compared with Apache Kafka',
+    tier: 'nightly',
+    files: ['comparison/sasl/oauth.mjs'],
+  },
+  quotas: {
+    does: 'throttle times, and Java client rates under quotas, compared with Apache Kafka',
+    tier: 'nightly',
+    files: ['comparison/quotas/quotas.mjs'],
+  },
+  'image-tools': {
+    does: "the image's kafka-topics, kafka-configs and other tools print what Apache Kafka's tools print",
+    tier: 'nightly',
+    files: ['comparison/tools/image-tools.mjs'],
+  },
+  workloads: {
+    does: 'large honest workloads work on Apache Kafka and on Samsa, with nothing refused, dropped or reordered; `-- samsa` runs one broker',
+    tier: 'nightly',
+    files: ['comparison/workloads/workloads.mjs'],
+    short: 'samsa',
+  },
+};
+
+const cluster: Suites = {
+  kills: {
+    does: 'nodes of a cluster are killed under load; nothing is lost, and replicas are byte-identical',
+    tier: 'gate',
+    files: ['cluster/kills.mjs'],
+    short: '--kills 12 --round 12',
+  },
+  balance: {
+    does: '`samsa cluster balance`, `replace` and `remove` under load, on Samsa and on Apache Kafka',
+    tier: 'nightly',
+    files: ['cluster/balance.mjs'],
+    short: '--kinds samsa --short',
+  },
+  'cluster-clients': {
+    does: 'clients in four languages keep working while nodes fail',
+    tier: 'nightly',
+    files: ['cluster/clients.mjs'],
+    short: '--failures 1',
+  },
+  mixed: {
+    does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster is upgraded to a new release',
+    tier: 'gate',
+    files: ['cluster/mixed.mjs'],
+    short: '--only brokers --short',
+  },
+  machines: {
+    does: 'machines join through one address and are rebalanced under load, then one is lost; the full run needs root',
+    tier: 'nightly',
+    files: ['cluster/machines.mjs'],
+    short: '--short',
+  },
+  operations: {
+    does: "samsa's commands for reassignments, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
+    tier: 'nightly',
+    files: ['cluster/operations.mjs'],
+    short: '--brokers samsa',
+  },
+  failover: {
+    does: 'clients resume and nothing is lost when a node is killed, stopped or silent',
+    tier: 'nightly',
+    files: ['cluster/failover.mjs'],
+    short: '--times 1',
+  },
+  'cluster-tools': {
+    does: "Apache Kafka's replica management tools, against a cluster",
+    tier: 'nightly',
+    files: ['cluster/admin-tools.mjs'],
+  },
+  'cluster-health': {
+    does: "`samsa cluster` compared with Apache Kafka's tools, on unhealthy clusters",
+    tier: 'nightly',
+    files: ['cluster/health.mjs'],
+    short: '--only dead|offline|leader|single',
+  },
+  'many-brokers': {
+    does: '12 brokers and 1,000 partitions with three replicas',
+    tier: 'nightly',
+    files: ['cluster/many.mjs'],
+    short: '--brokers 6 --partitions 200',
+  },
+  'one-machine': {
+    does: '`samsa start --brokers 3`, whose nodes are killed',
+    tier: 'nightly',
+    files: ['cluster/one-machine.mjs'],
+  },
+};
+
+const faults: Suites = {
+  drills: {
+    does: 'what operators do to data directories, and three full disks, on Samsa and on Apache Kafka',
+    tier: 'nightly',
+    files: ['faults/drills/drills.mjs'],
+    short: '--kind samsa',
+  },
+  faults: {
+    does: 'Java and librdkafka clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
+    tier: 'gate',
+    files: ['faults/nemesis/faults.mjs'],
+    short: '--short',
+  },
+  crash: {
+    does: 'a broker is killed under load, and loses no record and no commit',
+    tier: 'gate',
+    files: ['faults/crash/crash.mjs'],
+    short: 'RUNS=10 SEED=1 HISTORIES=0',
+  },
+  'faults-single': {
+    does: 'the fault suite on one node, without power cuts and bit rot',
+    tier: 'nightly',
+    files: ['faults/nemesis/faults.mjs'],
+    short: '--nodes 1 --steps 4',
+    full: '--nodes 1',
+  },
+  'faults-durable': {
+    does: 'the fault suite with 100 power cuts of one durable node',
+    tier: 'gate',
+    files: ['faults/nemesis/faults.mjs'],
+    short: '--nodes 1 --durable --faults power-cut --steps 2',
+    full: '--nodes 1 --durable --faults power-cut --steps 100',
+  },
+  'faults-failed-flush': {
+    does: 'a log is moved to a real ext4 file system on which a flush fails',
+    tier: 'nightly',
+    files: ['faults/nemesis/failed-flush.mjs'],
+  },
+  'faults-durable-cluster': {
+    does: 'the fault suite on three durable nodes, which may all lose power at once',
+    tier: 'nightly',
+    files: ['faults/nemesis/faults.mjs'],
+    short: '--durable --steps 4',
+    full: '--durable',
+  },
+  'faults-loss': {
+    does: 'the fault suite detects the records that a node loses in power cuts if it is not durable',
+    tier: 'nightly',
+    files: ['faults/nemesis/faults.mjs'],
+    full: '--nodes 1 --faults power-cut --steps 2 --expect-loss',
+  },
+  'faults-kafka': {
+    does: 'the fault suite on Apache Kafka, as the control',
+    tier: 'nightly',
+    files: ['faults/nemesis/faults.mjs'],
+    short: '--kind kafka --steps 1',
+    full: '--kind kafka',
+  },
+};
+
+const features: Suites = {
+  groups: {
+    does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
+    tier: 'nightly',
+    files: ['features/groups/groups.mjs'],
+    short: '--only mixed --short',
+  },
+  reset: {
+    does: "Java's consumers, Kafka Streams and a queue worker stay connected while a test broker or cluster is reset",
+    tier: 'nightly',
+    files: ['features/reset/reset.mjs'],
+  },
+  'tiered-handover': {
+    does: 'Samsa and Apache Kafka read what the other has moved to remote storage',
+    tier: 'gate',
+    files: ['features/tiered-storage/handover.mjs'],
+    short: '--turns samsa,kafka,samsa',
+  },
+  'tiered-s3': {
+    does: '20 GB go through a topic with 1 GB of local retention to SeaweedFS, and are read while a producer writes; `-- --megabytes N`',
+    tier: 'nightly',
+    files: ['features/tiered-storage/s3.mjs'],
+    short: '--megabytes 40 --short',
+  },
+  transactions: {
+    does: 'transactional producers of every client',
+    tier: 'gate',
+    files: ['features/transactions/clients.mjs'],
+  },
+  streams: {
+    does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',
+    tier: 'nightly',
+    files: ['features/transactions/streams.mjs'],
+    short: 'SEEDS=1 CLASSIC_SEEDS=1 KILLS=3 WAITS=0',
+  },
+  queue: {
+    does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
+    tier: 'gate',
+    files: ['features/queue/worker.mjs', 'features/queue/docs.mjs'],
+  },
+  'queue-kills': {
+    does: 'workers and brokers are killed; every record is accepted, held by one worker at a time, and never redelivered once confirmed',
+    tier: 'nightly',
+    files: ['features/queue/kills.mjs'],
+    short: '--seconds 20 --workers 4',
+  },
+  'share-clients': {
+    does: 'share consumers of Java, librdkafka and franz-go behave the same with Samsa and with Apache Kafka',
+    tier: 'gate',
+    files: ['features/share-groups/clients.mjs'],
+    short: '--brokers samsa',
+  },
+  http: {
+    does: 'the curl examples in the docs, and an HTTP load test',
+    tier: 'gate',
+    files: ['features/http/http.mjs'],
+    short: 'LOAD_SECONDS=2',
+  },
+  cli: {
+    does: "Samsa's own commands, against Samsa and Apache Kafka",
+    tier: 'nightly',
+    files: ['features/cli/cli.mjs'],
+  },
+  console: {
+    does: 'every page of the console in Chromium',
+    tier: 'gate',
+    files: ['features/console/console.mjs'],
+    short: '--short',
+  },
+  'console-cluster': {
+    does: "the console's cluster operations in Chromium, while nodes are killed",
+    tier: 'nightly',
+    files: ['features/console/cluster.mjs'],
+  },
+  shells: {
+    does: 'each kind of command with a terminal, a pipe, a file, /dev/null or nothing as each standard stream; `-- WORD` chooses commands',
+    tier: 'nightly',
+    files: ['features/cli/shells.mjs'],
+    short: 'consume start',
+  },
+  browser: {
+    does: 'server-sent events, WebSockets and authentication in Chromium',
+    tier: 'gate',
+    // These programs run one after the other, because both install the same packages.
+    files: ['features/http/browser.mjs', 'features/http/login.mjs'],
+    short: '--short',
+  },
+  mirror: {
+    does: 'Kafka Streams and consumers move from Apache Kafka to three Samsa nodes with a mirror, while brokers are killed',
+    tier: 'gate',
+    files: ['features/mirror/mirror.mjs'],
+    short: '--short',
+  },
+  backup: {
+    does: 'Samsa and Apache Kafka are backed up under load, deleted, and restored to the end and to times in the middle',
+    tier: 'gate',
+    files: ['features/backup/backup.mjs'],
+    short: 'samsa --file',
+  },
+  'rest-proxy': {
+    does: "Confluent's REST Proxy client",
+    tier: 'gate',
+    files: ['features/rest-proxy/rest-proxy.mjs'],
+  },
+  websockets: {
+    does: '1,000 concurrent WebSocket consumers',
+    tier: 'gate',
+    files: ['features/http/many.mjs'],
+    short: 'RECORDS=36',
+  },
+  openapi: {
+    does: 'HTTP requests generated from the OpenAPI document',
+    tier: 'nightly',
+    files: ['features/http/fuzz.mjs'],
+    short: 'EXAMPLES=10',
+  },
+  delayed: {
+    does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness when cold',
+    tier: 'gate',
+    files: ['features/delayed/delayed.mjs'],
+    short: '--messages 4000 --rate 1000 --slowdown 4',
+  },
+  'delayed-kafka': {
+    does: 'delayed messages with Java and librdkafka producers, in a mixed cluster, and in a directory that Apache Kafka opens',
+    tier: 'nightly',
+    files: ['features/delayed/producers.mjs', 'features/delayed/mixed.mjs', 'features/delayed/apache-kafka.mjs'],
+  },
+  'share-kafka-tests': {
+    does: "Apache Kafka's own share group tests, unchanged",
+    tier: 'nightly',
+    files: ['features/share-groups/kafka-tests.mjs'],
+  },
+  'share-directories': {
+    does: 'Samsa resumes share groups from an Apache Kafka data directory, and vice versa',
+    tier: 'nightly',
+    files: ['features/share-groups/directories.mjs'],
+  },
+  'share-mixed': {
+    does: 'share groups with leaders and coordinators split between Samsa and Apache Kafka',
+    tier: 'nightly',
+    files: ['features/share-groups/mixed.mjs'],
+  },
+  schemas: {
+    does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro compatibility results match Confluent's",
+    tier: 'gate',
+    files: ['features/schemas/schemas.mjs'],
+    short: 'ONLY=java,node',
+  },
+  flink: {
+    does: "Flink's exactly-once sink, while its job and the broker are killed",
+    tier: 'nightly',
+    files: ['features/transactions/flink.mjs'],
+  },
+  'console-findings': {
+    does: 'the console shows why a group is stuck, the connected clients, and a trace',
+    tier: 'nightly',
+    files: ['features/console/findings.mjs'],
+  },
+  'large-groups': {
+    does: 'a group of 1,000 members settles; memory use of 10,000 groups',
+    tier: 'nightly',
+    files: ['features/groups/scale.mjs'],
+  },
+};
+
+const diagnostics: Suites = {
+  findings: {
+    does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing; `-- --only NAME`',
+    tier: 'gate',
+    files: ['diagnostics/findings/findings.mjs'],
+    short: '--short',
+  },
+  chaos: {
+    does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes; its guide runs as written',
+    // Applications that keep running are judged by real-time windows. The gate has test/cli/chaos/.
+    tier: 'nightly',
+    files: ['diagnostics/chaos/chaos.mjs', 'diagnostics/chaos/guide.mjs'],
+    short: '--only bugs,fixed --clients librdkafka --designs swallowed-error --replays 1 --runs 4',
+  },
+  'chaos-kafka': {
+    does: 'the bugs that `samsa chaos` finds also lose or duplicate records on Apache Kafka',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/apache-kafka.mjs'],
+    short: '--clients librdkafka --designs commit-first,swallowed-error',
+  },
+  'findings-applications': {
+    does: "the clients' own suites, Kafka's tools, Streams and Connect cause no warning that is not true; `-- SUITE …`",
+    tier: 'nightly',
+    files: ['diagnostics/findings/applications.mjs'],
+    short: 'kafkajs librdkafka java',
+  },
+  'findings-rolling': {
+    does: 'correct clients cause no warning in 30 minutes of rolling restarts of themselves and the brokers; `-- --minutes N`',
+    tier: 'nightly',
+    files: ['diagnostics/findings/rolling.mjs'],
+    short: '--minutes 1',
+  },
+};
+
+const load: Suites = {
+  bench: {
+    does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
+    tier: 'gate',
+    files: ['../bench/bench.mjs'],
+    short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
+  },
+  garbage: {
+    does: "steady produce and fetch requests leave almost nothing in V8's old generation",
+    tier: 'gate',
+    files: ['load/garbage.mjs'],
+  },
+  churn: {
+    does: '120 minutes of steady traffic and short-lived topics, groups, queues and clients; memory and file descriptors level off; `-- --minutes N`',
+    tier: 'nightly',
+    files: ['load/churn.mjs'],
+    short: '--short',
+  },
+  fairness: {
+    does: 'heavy requests from one client do not stall others; `-- WORD` chooses cases',
+    tier: 'nightly',
+    files: ['load/fairness/fairness.mjs'],
+    short: 'heartbeats descriptors ninety compaction members pipeline',
+    isAlone: true,
+  },
+  'hostile-input': {
+    does: 'oversized, numerous and expanding values in every API and HTTP route stall no other client; `-- WORD` chooses rows',
+    tier: 'nightly',
+    files: ['load/hostile-input/hostile-input.mjs', 'load/hostile-input/registry.mjs'],
+    short: 'JoinGroup DescribeGroups /produce aliases',
+    isAlone: true,
+  },
+  partitions: {
+    does: 'restarts, memory and file descriptors with 10,000 partitions',
+    tier: 'nightly',
+    files: ['load/partitions.mjs', 'load/metadata-changes.mjs'],
+  },
+  'metadata-limits': {
+    does: 'metadata changes with 100,000 partitions',
+    tier: 'nightly',
+    files: ['../scripts/metadata-limits.mjs'],
+  },
+};
+
+const packaging: Suites = {
+  'npm-start': {
+    does: '`npm start` serves requests, and stops when npm is stopped',
+    tier: 'gate',
+    files: ['packaging/npm-start.mjs'],
+  },
+  artefacts: {
+    does: 'release artefacts: the package with npx, the single files, the Python wheel, the image and the Helm chart; needs root',
+    tier: 'nightly',
+    files: ['packaging/artefacts/artefacts.mjs'],
+    short: '--short',
+  },
+  chart: {
+    does: "the Helm chart's pods in Podman are installed, upgraded, grown, drained and recovered under traffic; needs root",
+    tier: 'nightly',
+    files: ['packaging/production/chart.mjs'],
+    short: 'SCENARIO=installs|grows|without|recovers',
+    isAlone: true,
+  },
+  production: {
+    does: 'the commands of docs/production.md run on machines with systemd, watched by Prometheus; needs root',
+    tier: 'nightly',
+    files: ['packaging/production/alerts.mjs', 'packaging/production/guide.mjs'],
+    short: '--short',
+  },
+  embedded: {
+    does: 'the published package, installed in a separate project',
+    tier: 'gate',
+    files: ['packaging/embedded/embedded.mjs'],
+    short: '--short',
+  },
+  runtimes: {
+    does: 'the library and the commands on Bun and Deno; `-- NAME` runs one',
+    tier: 'gate',
+    files: ['packaging/runtimes/runtimes.mjs'],
+  },
+  'first-steps': {
+    does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
+    tier: 'gate',
+    files: ['packaging/first-steps.mjs'],
+  },
+  jvm: {
+    does: 'the JUnit extension: its API, the download, and killed JVMs',
+    tier: 'gate',
+    files: ['packaging/jvm/jvm.mjs'],
+    short: '--short',
+  },
+  'jvm-spring': {
+    does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`, `-- WORD` chooses scenarios',
+    tier: 'nightly',
+    files: ['packaging/jvm/spring.mjs'],
+    short: 'forks',
+  },
+  next: {
+    does: 'a Next.js app that uses samsa-kafka/queue builds with Turbopack and webpack, without configuration, and runs a job',
+    tier: 'nightly',
+    files: ['packaging/next/next.mjs'],
+  },
+  python: {
+    does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times',
+    tier: 'gate',
+    files: ['packaging/python/python.mjs'],
+    short: '--short',
+  },
+  'recipe-go': {
+    does: 'the Go recipe of docs/recipes, which needs no Docker',
+    tier: 'nightly',
+    files: ['packaging/recipes/go.mjs'],
+  },
+  compose: {
+    does: 'Compose files for other Kafka images, with their health checks, start scripts and init jobs; needs root; `-- FILE` runs your own',
+    tier: 'nightly',
+    files: ['packaging/compose/compose.mjs'],
+  },
+  recipes: {
+    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- PREFIX` selects recipes',
+    tier: 'nightly',
+    files: ['packaging/recipes/recipes.mjs'],
+    short: 'testcontainers-node nestjs',
+  },
+  windows: {
+    does: 'the Windows executable and npm package under Wine, with real clients and a soak test; needs root; `-- --minutes N`',
+    tier: 'nightly',
+    files: ['packaging/platforms/windows.mjs'],
+    short: '--minutes 1',
+    isAlone: true,
+  },
+  'windows-tests': {
+    does: '`npm test` under Wine; needs root',
+    tier: 'nightly',
+    files: ['packaging/platforms/windows-tests.mjs'],
+    short: 'test/common/platform/ test/cli/signals',
+    isAlone: true,
+  },
+  platforms: {
+    does: 'a case-insensitive disk, 256 open files, arm64 and musl; needs root',
+    tier: 'nightly',
+    files: ['packaging/platforms/platforms.mjs'],
+  },
+  site: {
+    does: 'builds the website, and checks its links, search and accessibility in Chromium',
+    tier: 'nightly',
+    files: ['packaging/site/site.mjs'],
+  },
+};
+
+/** Suites start in this order. The short ones are last, so that no core sits idle at the end. */
+export const suites: Suites = {
+  ...cluster,
+  ...faults,
+  ...diagnostics,
+  ...comparison,
+  ...packaging,
+  ...features,
+  ...load,
+  ...clients,
+};

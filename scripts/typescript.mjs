@@ -1,0 +1,6 @@
+/** Importing this module lets the thread import TypeScript, which Node 20 cannot. It also works with `node --import`. */
+import { join } from 'node:path';
+import { register } from 'tsx/esm/api';
+import { root } from './project.mjs';
+
+register({ tsconfig: join(root, 'compat-tests', 'harness', 'tsconfig.built.json') });
