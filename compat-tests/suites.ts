@@ -123,7 +123,7 @@ const comparison: Suites = {
   tools: {
     does: "Apache Kafka's command line tools; `-- --record` records their output with Apache Kafka",
     tier: 'gate',
-    files: ['comparison/tools/tools.mjs'],
+    files: ['comparison/tools/tools.test.ts'],
   },
   'log-dirs': {
     does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
@@ -185,7 +185,7 @@ const comparison: Suites = {
   'image-tools': {
     does: "the image's kafka-topics, kafka-configs and other tools print what Apache Kafka's tools print",
     tier: 'nightly',
-    files: ['comparison/tools/image-tools.mjs'],
+    files: ['comparison/tools/image-tools.test.ts'],
   },
   workloads: {
     does: 'large honest workloads work on Apache Kafka and on Samsa, with nothing refused, dropped or reordered; `-- samsa` runs one broker',
@@ -572,22 +572,38 @@ const packaging: Suites = {
     files: ['packaging/npm-start.mjs'],
   },
   artefacts: {
-    does: 'release artefacts: the package with npx, the single files, the Python wheel, the image and the Helm chart; needs root',
+    does: 'release artefacts: the single files, the image and the Helm chart; needs root',
     tier: 'nightly',
-    files: ['packaging/artefacts/artefacts.mjs'],
+    files: [
+      'packaging/artefacts/release.test.ts',
+      'packaging/artefacts/chart.test.ts',
+      'packaging/artefacts/single-file.test.ts',
+      'packaging/artefacts/image.test.ts',
+    ],
+    setup: 'packaging/artefacts/setup.ts',
+    isSandboxed: true,
     short: '--short',
+  },
+  npx: {
+    does: 'the packed npm package runs with npx in an empty directory',
+    tier: 'nightly',
+    files: ['packaging/artefacts/npx.test.ts'],
   },
   chart: {
     does: "the Helm chart's pods in Podman are installed, upgraded, grown, drained and recovered under traffic; needs root",
     tier: 'nightly',
-    files: ['packaging/production/chart.mjs'],
-    short: 'SCENARIO=installs|grows|without|recovers',
+    files: ['packaging/production/chart.test.ts'],
+    setup: 'packaging/production/chart.setup.ts',
+    isSandboxed: true,
+    short: '--short',
     isAlone: true,
   },
   production: {
     does: 'the commands of docs/production.md run on machines with systemd, watched by Prometheus; needs root',
     tier: 'nightly',
-    files: ['packaging/production/alerts.mjs', 'packaging/production/guide.mjs'],
+    files: ['packaging/production/alerts.test.ts', 'packaging/production/guide.test.ts'],
+    setup: 'packaging/production/guide.setup.ts',
+    isSandboxed: true,
     short: '--short',
   },
   embedded: {
@@ -632,18 +648,22 @@ const packaging: Suites = {
   'recipe-go': {
     does: 'the Go recipe of docs/recipes, which needs no Docker',
     tier: 'nightly',
-    files: ['packaging/recipes/go.mjs'],
+    files: ['packaging/recipes/go.test.ts'],
   },
   compose: {
-    does: 'Compose files for other Kafka images, with their health checks, start scripts and init jobs; needs root; `-- FILE` runs your own',
+    does: 'Compose files for other Kafka images, with their health checks, start scripts and init jobs; needs root; `-- --file PATH` runs your own',
     tier: 'nightly',
-    files: ['packaging/compose/compose.mjs'],
+    files: ['packaging/compose/compose.test.ts'],
+    setup: 'packaging/compose/setup.ts',
+    isSandboxed: true,
   },
   recipes: {
-    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- PREFIX` selects recipes',
+    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root',
     tier: 'nightly',
-    files: ['packaging/recipes/recipes.mjs'],
-    short: 'testcontainers-node nestjs',
+    files: ['packaging/recipes/recipes.test.ts'],
+    setup: 'packaging/recipes/setup.ts',
+    isSandboxed: true,
+    short: '--short',
   },
   windows: {
     does: 'the Windows executable and npm package under Wine, with real clients and a soak test; needs root; `-- --minutes N`',

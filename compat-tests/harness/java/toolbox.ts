@@ -10,7 +10,7 @@ import { folder } from '../install.ts';
 import { compileJava, startJavaService } from './jvm.ts';
 
 export type Toolbox = ReturnType<typeof startToolbox>;
-export type Replacement = [pattern: string | RegExp, replacement: string];
+export type Replacement = [pattern: string | RegExp, replacement: string | ((match: string) => string)];
 /** An unpredictable part of a command or its output. A pattern without a replacement becomes `<…>`. */
 export type Hidden = string | RegExp | Replacement;
 
@@ -94,8 +94,7 @@ export function startToolbox({
       const [host, port] = address.split(':');
       tidied = tidied.replaceAll(address, name).replaceAll(new RegExp(`${host}\\s+${port}`, 'g'), name);
     }
-    for (const [pattern, name] of names) tidied = tidied.replaceAll(pattern, name);
-    return tidied
+    return hidden(tidied, names)
       .replace(/(console-consumer|adminclient)-\d+/g, '$1-<n>')
       .replace(/(?<![\w/+-])[A-Za-z0-9_-]{22}(?![\w=+/-])/g, (id) =>
         /[A-Z]/.test(id) && /[\d_-]|[A-Z]{2}/.test(id) ? '<id>' : id,
@@ -162,10 +161,11 @@ export function startToolbox({
 }
 
 function hidden(line: string, hides: readonly Hidden[]): string {
-  return hides.reduce<string>(
-    (left, each) => (Array.isArray(each) ? left.replaceAll(...each) : left.replaceAll(each, '<…>')),
-    line,
-  );
+  return hides.reduce<string>((left, each) => {
+    const [pattern, by] = Array.isArray(each) ? each : [each, '<…>'];
+    // The two calls are different overloads.
+    return typeof by === 'string' ? left.replaceAll(pattern, by) : left.replaceAll(pattern, by);
+  }, line);
 }
 
 function withServer(args: string[], place: 'first' | 'last' | undefined, server: string): string[] {

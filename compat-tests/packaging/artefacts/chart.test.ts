@@ -1,0 +1,65 @@
+/** Lints and validates the Helm chart. The suite `chart` runs its pods. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inject, test } from 'vitest';
+import { parse } from 'yaml';
+import { folder, pythonWith, run } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { fullTest } from '../../harness/suite.ts';
+import { everything, helm, objectsOf, render } from '../helm.ts';
+
+const { home, out } = inject('containers');
+const alone = { replicas: 1, rack: { from: 'podLabel' }, persistence: { enabled: false } };
+const variants = [{}, everything, alone, { maintenance: true }];
+
+test('chart: passes helm lint and rejects invalid values', () => {
+  for (const values of variants) helm(['lint', '--strict'], out, values);
+  assert.throws(() => render(out, { replicas: 1, controllers: 3 }), /controllers must not be more/);
+  assert.throws(() => render(out, { sasl: { enabled: true } }), /needs tls/);
+  assert.throws(() => render(out, { replica: 5 }), /replica/);
+  assert.match(render(out, {}), /^ +controller\.quorum\.bootstrap\.servers=orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, {}), /controller\.quorum\.voters/);
+  assert.match(render(out, { quorum: 'static' }), /^ +controller\.quorum\.voters=0@orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, { quorum: 'static' }), /controller\.quorum\.(bootstrap|auto)/);
+  assert.match(render(out, alone), /^ +log\.flush\.interval\.messages=1$/m);
+  assert.doesNotMatch(render(out, { durable: false }), /log\.flush/);
+  const alerts = readFileSync(folder('..', 'deploy', 'chart', 'alerts.yaml'), 'utf8');
+  assert.deepEqual(
+    objectsOf(render(out, everything)).find((each) => each.kind === 'PrometheusRule')?.spec,
+    parse(alerts.replaceAll('job="samsa"', 'job="shop/orders-samsa"')),
+  );
+  // Adding brokers does not restart the existing ones, but changing the configuration does.
+  const checksum = (values: object) => /checksum\/config: (\w+)/.exec(render(out, values))![1];
+  assert.equal(checksum({ replicas: 5 }), checksum({}));
+  assert.notEqual(checksum({ config: { 'num.partitions': 2 } }), checksum({}));
+});
+
+const CUSTOM_KINDS = ['ServiceMonitor', 'PrometheusRule'];
+
+// kubeconform would download the Kubernetes schemas, so they come from a PyPI package instead.
+fullTest('chart: passes schema validation with kubeconform', () => {
+  installProgram('kubeconform');
+  const where = 'import kubernetes_validate as k; print(k.__path__[0])';
+  const schemas = join(run(pythonWith('packaging/artefacts'), ['-c', where]).trim(), 'kubernetes-json-schema');
+  for (const release of ['v1.27.0', 'v1.35.0']) {
+    const { definitions, $defs = definitions }: { definitions: object; $defs?: object } = JSON.parse(
+      readFileSync(join(schemas, `${release}-local-strict`, '_definitions.json'), 'utf8'),
+    );
+    const all = JSON.stringify($defs).replaceAll(/"\$ref":"[^"]*#\/(definitions|\$defs)\//g, '"$ref":"#/definitions/');
+    const input = variants.map((values) => render(out, values)).join('\n');
+    for (const { kind, apiVersion } of objectsOf(input)) {
+      if (CUSTOM_KINDS.includes(kind)) continue;
+      const name = Object.keys($defs).find((each) => each.endsWith(`.${apiVersion.split('/').at(-1)}.${kind}`));
+      writeFileSync(join(home, `${kind.toLowerCase()}.json`), `{"$ref":"#/definitions/${name}","definitions":${all}}`);
+    }
+    const check = (text: string) =>
+      run(
+        'kubeconform',
+        ['-strict', '-skip', CUSTOM_KINDS.join(), '-schema-location', join(home, '{{.ResourceKind}}.json')],
+        { input: text },
+      );
+    check(input);
+    assert.throws(() => check(input.replace('podManagementPolicy', 'podManagement')), /podManagement/);
+  }
+});

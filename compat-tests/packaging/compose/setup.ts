@@ -1,0 +1,8 @@
+import { containerSetup } from '../../harness/containers.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { release } from '../support.ts';
+
+export default containerSetup(({ out }) => {
+  installProgram('docker-compose');
+  release(out, 'image');
+});

@@ -1,0 +1,110 @@
+/** Runs a copy of each project in `docs/recipes/` with the release artefacts. Podman serves the Docker API. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { afterEach, beforeAll, test } from 'vitest';
+import { parse } from 'yaml';
+import { root } from '../../../scripts/project.mjs';
+import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
+import { type Command, outputOf, typescript } from '../../harness/commands.ts';
+import {
+  IMAGE,
+  podman,
+  removeContainers,
+  serveDockerApi,
+  untilHealthy,
+  useContainers,
+  withHealthChecks,
+} from '../../harness/containers.ts';
+import { folder } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { fullTest } from '../../harness/suite.ts';
+import { checkConsole, kafkajs } from '../support.ts';
+import { GOFLAGS } from './setup.ts';
+
+interface Job {
+  services: { kafka: { ports: string[]; options: string } };
+  env: NodeJS.ProcessEnv;
+  steps: { run?: string }[];
+}
+
+const { home, out } = useContainers();
+const directory = join(home, 'recipes');
+
+beforeAll(async () => {
+  const bin = join(home, 'bin');
+  mkdirSync(bin);
+  symlinkSync(join(out, fileNameOf(ownTarget())), join(bin, 'samsa'));
+  Object.assign(process.env, { PATH: bin + delimiter + process.env.PATH, SAMSA_CACHE_DIR: home, GOFLAGS });
+  // Disables Ryuk, the container cleanup service, whose image would have to be pulled from a registry.
+  process.env.TESTCONTAINERS_RYUK_DISABLED = 'true';
+  // Set the connection mode explicitly. When CI runs in a container, the Testcontainers Python library would otherwise
+  // assume that the container engine runs outside that container.
+  process.env.TESTCONTAINERS_CONNECTION_MODE = 'docker_host';
+  await serveDockerApi(directory);
+  await podman('tag', IMAGE, 'docker.io/library/samsa-testcontainers:8.0.0');
+});
+afterEach(() => removeContainers());
+
+/** Runs a command from `docs/recipes.md`, and expects what it prints when the recipe's test passes. */
+async function passes(recipe: string, command: string, printed: RegExp): Promise<void> {
+  assert.match(await outputOf(['sh', '-c', command], { cwd: join(directory, recipe) }), printed);
+}
+
+test('nestjs', () => passes('nestjs', 'npm test', /pass 1\b/));
+test('testcontainers-node', () => passes('testcontainers-node', 'npm test', /pass 1\b/));
+fullTest('testcontainers-python', () => passes('testcontainers-python', '.venv/bin/pytest', /\b1 passed/));
+fullTest('testcontainers-go', () => passes('testcontainers-go', 'go test -v', /--- PASS: TestAGreetingComesBack/));
+fullTest('testcontainers-java', () =>
+  passes('testcontainers-java', 'mvn --batch-mode --offline test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/),
+);
+
+// These options of the Testcontainers modules are not used by the recipes themselves.
+test('testcontainers-node with SASL', () =>
+  passes('testcontainers-node', 'cp ../variants/sasl.mjs . && node sasl.mjs', /^authenticated$/m));
+fullTest('testcontainers-python with KRaft', () =>
+  passes('testcontainers-python', '.venv/bin/python ../variants/kraft.py', /^\[0, 1, 2\]$/m),
+);
+
+// Tests the Compose recipe and the cluster in `deploy/`.
+fullTest('compose', async () => {
+  installProgram('docker-compose');
+  const file: Command = ['docker-compose', '--file', join(directory, 'compose', 'compose.yaml')];
+  await withHealthChecks(outputOf([...file, 'run', '--rm', '--no-TTY', 'topics']));
+  const topic = (await (await fetch('http://localhost:8082/topics/orders')).json()) as { partitions: unknown[] };
+  assert.equal(topic.partitions.length, 3);
+  await kafkajs('produce', 'localhost:9092', ['kept.none']);
+  await outputOf([...file, 'down']);
+  await withHealthChecks(outputOf([...file, 'up', '--wait', 'kafka']));
+  await kafkajs('consume', 'localhost:9092', ['kept.none']);
+  await outputOf([...file, 'down']);
+
+  const images = join(directory, 'images.yaml');
+  const services = Object.fromEntries([1, 2, 3].map((id) => [`kafka-${id}`, { image: 'samsa' }]));
+  writeFileSync(images, JSON.stringify({ services }));
+  const cluster: Command = ['docker-compose', '--file', join(root, 'deploy', 'cluster.compose.yaml'), '--file', images];
+  await withHealthChecks(outputOf([...cluster, 'up', '--no-build', '--wait']));
+  await kafkajs('produce', 'localhost:9092', ['replicated.none']);
+  await kafkajs('consume', 'localhost:9094', ['replicated.none']);
+  // The addresses that the brokers advertise to the host do not work inside a container.
+  const health = await outputOf([...cluster, 'exec', '--no-TTY', 'kafka-1', 'samsa', 'cluster', '--json']);
+  const { nodes }: { nodes: { state: string }[] } = JSON.parse(health);
+  const states = nodes.map(({ state }) => state);
+  assert.deepEqual(states.sort(), ['active controller', 'up', 'up']);
+  await outputOf([...cluster, 'down']);
+});
+
+// Runs the job as a GitHub Actions runner would. `make test` stands in for the user's tests.
+fullTest('github-actions', async () => {
+  const { services, env, steps }: Job = parse(readFileSync(join(directory, 'github-actions.yaml'), 'utf8')).jobs.test;
+  const { ports, options } = services.kafka;
+  const published = ports.map((port) => `--publish=${port}`);
+  await podman('run', '--detach', '--name', 'kafka', ...published, ...options.split(' '), IMAGE);
+  await untilHealthy('kafka');
+  const client = typescript(folder('clients/kafkajs/append-one.ts'), '$(KAFKA_BOOTSTRAP_SERVERS)', '1').join(' ');
+  writeFileSync(join(directory, 'Makefile'), `test:\n\t${client}\n`);
+  for (const script of steps.flatMap(({ run }) => run ?? [])) {
+    await outputOf(['bash', '-ec', script], { cwd: directory, env });
+  }
+  await checkConsole('http://localhost:8082/');
+});
