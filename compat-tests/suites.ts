@@ -525,8 +525,8 @@ const load: Suites = {
   bench: {
     does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
     tier: 'gate',
-    files: ['../bench/bench.mjs'],
-    short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
+    files: ['load/bench.test.ts'],
+    short: '--short',
   },
   garbage: {
     does: "steady produce and fetch requests leave almost nothing in V8's old generation",

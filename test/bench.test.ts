@@ -1,11 +1,12 @@
 /** Tests the logic of `npm run bench -- --check` and `--report` without running any benchmark. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { checkGuards } from '../bench/support/check.mjs';
-import { withResults } from '../bench/support/report.mjs';
+import { checkGuards } from '../bench/support/check.ts';
+import { withResults } from '../bench/support/report.ts';
+import type { Figures } from '../bench/support/table.ts';
 
-function verdicts(name: string, samsa: object[], kafka: object[] = []): boolean[] {
-  return checkGuards({ [name]: { brokers: { samsa, kafka } } }, [name]).map(({ passed }) => passed);
+function verdicts(name: string, samsa: Figures[], kafka: Figures[] = []): boolean[] {
+  return checkGuards({ [name]: { title: name, brokers: { samsa, kafka } } }, [name]).map(({ passed }) => passed);
 }
 
 const rates = (...values: number[]) => values.map((requestsPerSecond) => ({ requestsPerSecond }));

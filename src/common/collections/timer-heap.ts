@@ -2,7 +2,7 @@
  * Multiplexes many timers onto a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch,
  * session and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay
  * in the heap until they make up half of it, so creating and cancelling a timer each take constant time
- * (`bench/micro/timers.mjs`).
+ * (`bench/micro/timers.ts`).
  */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';

@@ -1,0 +1,92 @@
+/**
+ * `npm run bench -- [SCENARIO…]`: measures the built broker beside Apache Kafka. See bench/README.md.
+ *
+ *   --against NAME,NAME  `kafka` (default), the directory of another built checkout, or `none`
+ *   --rounds N           measured runs per broker (5)
+ *   --seconds S          length of a measured run (3), unless the scenario sets its own
+ *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers
+ *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
+ *   --check              fails if a guard of bench/guards.ts is violated or was not measured
+ *   --from FILE          runs nothing: prints, and with --check checks, saved results
+ *   --report             runs nothing: writes docs/performance/results.json into docs/performance.md and the README
+ *   --folder DIR         parent of the data directories (/dev/shm)
+ *   --profile DIR        writes CPU profiles of Samsa there
+ *   --list               lists the scenarios
+ */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from '../scripts/project.mjs';
+import { checkGuards } from './support/check.ts';
+import { withResults } from './support/report.ts';
+import { describeRun, type Results, readResults, type ScenarioResult, writeResults } from './support/results.ts';
+import { runScenario } from './support/runner.ts';
+import { loadScenarios } from './support/scenarios.ts';
+import { tableOf } from './support/table.ts';
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    against: { type: 'string', default: 'kafka' },
+    rounds: { type: 'string', default: '5' },
+    seconds: { type: 'string', default: '3' },
+    warmup: { type: 'string', default: '1' },
+    json: { type: 'string', default: join(root, '.cache', 'bench', 'results.json') },
+    check: { type: 'boolean', default: false },
+    from: { type: 'string' },
+    report: { type: 'boolean', default: false },
+    folder: { type: 'string', default: existsSync('/dev/shm') ? '/dev/shm' : tmpdir() },
+    profile: { type: 'string' },
+    list: { type: 'boolean', default: false },
+  },
+});
+
+const scenarios = await loadScenarios(positionals);
+if (options.list) {
+  for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
+} else if (options.report) {
+  const results = readResults(join(root, 'docs', 'performance', 'results.json'));
+  for (const document of [join(root, 'README.md'), join(root, 'docs', 'performance.md')]) {
+    writeFileSync(document, withResults(readFileSync(document, 'utf8'), results));
+  }
+} else {
+  const results = options.from === undefined ? await runAll() : readResults(options.from);
+  if (options.from !== undefined) {
+    for (const [name, result] of Object.entries(results.scenarios)) if (scenarios.has(name)) print(name, result);
+  }
+  if (options.check) {
+    const verdicts = checkGuards(results.scenarios, [...scenarios.keys()]);
+    console.log(`\n${verdicts.map(({ line }) => line).join('\n')}`);
+    if (verdicts.some(({ passed }) => !passed)) process.exitCode = 1;
+  }
+}
+
+async function runAll(): Promise<Results> {
+  const how = {
+    against: options.against === 'none' ? [] : options.against.split(','),
+    rounds: Number(options.rounds),
+    timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup) },
+    where: { folder: options.folder, profile: options.profile },
+  };
+  const results: Results = { ...describeRun(), timing: how.timing, scenarios: {}, minutes: 0 };
+  const startedAt = performance.now();
+  for (const [name, scenario] of scenarios) {
+    try {
+      results.scenarios[name] = await runScenario(name, scenario, how);
+      print(name, results.scenarios[name]);
+    } catch (error) {
+      // A failure must not prevent the remaining scenarios from running.
+      console.error(`${name} failed:`, error);
+      process.exitCode = 1;
+    }
+    results.minutes = (performance.now() - startedAt) / 60_000;
+    writeResults(options.json, results);
+  }
+  console.log(`\n${results.minutes.toFixed(1)} minutes; results are in ${options.json}`);
+  return results;
+}
+
+function print(name: string, result: ScenarioResult): void {
+  console.log(`\n${name}: ${tableOf(result)}`);
+}

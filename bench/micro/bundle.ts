@@ -1,0 +1,31 @@
+/**
+ * Bundles the broker's sources into one module, because tsx adds work to the creation of each closure.
+ * Worker thread code comes from `dist/`.
+ */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import { root } from '../../scripts/project.mjs';
+
+export type Internals = typeof import('./internals.ts');
+
+/** @returns the bundle's path, for use in a worker, and its exports */
+export async function internals(): Promise<Internals & { file: string }> {
+  const file = join(root, '.cache', 'bench', 'internals.mjs');
+  await build({
+    absWorkingDir: root,
+    entryPoints: [join(import.meta.dirname, 'internals.ts')],
+    outfile: file,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20.19',
+    packages: 'external',
+    logLevel: 'warning',
+  });
+  return { file, ...(await import(pathToFileURL(file).href)) };
+}
+
+export function median(numbers: number[]): number {
+  return [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)]!;
+}

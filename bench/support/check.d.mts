@@ -1,1 +1,0 @@
-export function checkGuards(scenarios: object, names: readonly string[]): { passed: boolean; line: string }[];

@@ -1,0 +1,57 @@
+/** Scenarios whose load generator sends raw protocol requests instead of using a client library. */
+import { until } from '../../compat-tests/harness/wait.ts';
+import type { BatchShape } from './frames.ts';
+import { holdMemory } from './held-memory.ts';
+import { figuresOf, runLoads } from './load.ts';
+import type { Scenario } from './scenarios.ts';
+import type { Topic } from './topics.ts';
+
+interface Options extends BatchShape {
+  readonly title: string;
+  /** The requests in flight per connection. */
+  readonly inFlight: number;
+}
+
+/** Defines a scenario that sends Produce requests containing one batch each. */
+export function produceScenario({ title, ...load }: Options & { partitions: number; connections?: number }): Scenario {
+  return {
+    title,
+    async run(broker, timing, { folder }) {
+      holdMemory(folder);
+      const topic = await broker.topics.create(load.partitions);
+      const partitions = Array.from({ length: load.partitions }, (_, index) => index);
+      const options = { ...load, partitions, address: broker.address, topicId: topic.topicId };
+      const run = await runLoads(broker, [['produce', options]], timing);
+      await verifyAll(topic, run.stopped);
+      await topic.delete();
+      return figuresOf(run);
+    },
+  };
+}
+
+/** Defines a scenario with one producer and one consumer that tails the same partition. */
+export function tailScenario({ title, ...load }: Options): Scenario {
+  return {
+    title,
+    async run(broker, timing, { folder }) {
+      holdMemory(folder);
+      const topic = await broker.topics.create(1);
+      const options = { ...load, address: broker.address, topicId: topic.topicId };
+      const run = await runLoads(broker, [['tail', options]], timing);
+      await verifyAll(topic, run.stopped);
+      await topic.delete();
+      const figures = figuresOf(run);
+      const cpuPerMillion = run.brokerCpuSeconds / (figures.messagesPerSecond * run.seconds * 1e-6);
+      return { ...figures, cpuPerMillion, batchBytes: run.reports[0]!.batchBytes! };
+    },
+  };
+}
+
+/** Verifies that the log contains exactly the acknowledged records. */
+export async function verifyAll(topic: Topic, stopped: { messages: number }[]): Promise<void> {
+  const acknowledged = stopped.reduce((sum, { messages }) => sum + messages, 0);
+  await until(`the log to contain exactly the ${acknowledged} acknowledged records`, async () => {
+    const endOffsets = await topic.endOffsets();
+    return endOffsets.reduce((sum, each) => sum + each, 0) === acknowledged;
+  });
+}

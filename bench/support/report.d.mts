@@ -1,1 +1,0 @@
-export function withResults(document: string, results: object): string;

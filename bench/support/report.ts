@@ -1,0 +1,163 @@
+/** Generates the benchmark tables in docs/performance.md and the README. */
+
+import type { Results, ScenarioResult } from './results.ts';
+import { median } from './stats.ts';
+import { type Figure, number } from './table.ts';
+
+const LABELS = {
+  mbPerSecond: 'MB/s',
+  messagesPerSecond: 'messages/s',
+  requestsPerSecond: 'requests/s',
+  consumeMbPerSecond: 'MB/s consumed',
+  brokerCpuPerGb: 'CPU seconds per GB',
+  cpuPerMillion: 'CPU seconds per million messages',
+  residentMb: 'memory, MB',
+  idleMb: 'idle memory, MB',
+  p50Ms: 'p50 latency, ms',
+  p95Ms: 'p95 latency, ms',
+  p99Ms: 'p99 latency, ms',
+  p999Ms: 'p99.9 latency, ms',
+  firstRecordMs: 'ms to the first record',
+  joinSeconds: 'seconds to join',
+  deliverSeconds: 'seconds to read everything',
+  rebalanceSeconds: 'seconds to rebalance',
+  brokerKilledMs: 'ms after a broker is killed',
+  controllerKilledMs: 'ms after the active controller is killed',
+  nodeStoppedMs: 'ms after a graceful shutdown',
+  thirdJoinsMs: 'ms after a third member joins',
+  thousandJoinMs: 'ms after 1,000 members join',
+  restartSeconds: 'seconds to restart',
+  withQuotaPercent: '% of its usual rate, if the other has a quota',
+  withoutQuotaPercent: '% of its usual rate, without quotas',
+} satisfies Partial<Record<Figure, string>>;
+
+/** Each scenario's description, followed by the metrics to show. */
+const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LABELS)[]]> = {
+  start: ['Start a broker, without HTTP', 'firstRecordMs', 'idleMb'],
+  'java-12p-1k': [
+    'Java client: produce 1 KB records to 12 partitions, then consume them',
+    'mbPerSecond',
+    'p99Ms',
+    'consumeMbPerSecond',
+  ],
+  'java-tls-disk': [
+    'Java client: produce and consume 1 KB records over TLS, on disk',
+    'mbPerSecond',
+    'brokerCpuPerGb',
+    'consumeMbPerSecond',
+  ],
+  'pace-100k': ['Java client: produce 100,000 records per second to one partition', 'messagesPerSecond', 'p95Ms'],
+  'latency-1000': ['Java client: 1,000 records per second, end to end', 'p50Ms', 'p99Ms'],
+  'latency-10k-disk': [
+    'Java client: 10,000 records of 1 KB per second, end to end, on disk',
+    'p50Ms',
+    'p99Ms',
+    'p999Ms',
+  ],
+  'transactions-100': ['Java client: transactions of 100 records', 'p50Ms', 'p99Ms'],
+  'queue-drain': ['Java client: 8 share consumers drain a queue', 'messagesPerSecond', 'cpuPerMillion'],
+  'produce-12p-1k': [
+    'Load generator: produce 1 KB records to 12 partitions',
+    'mbPerSecond',
+    'brokerCpuPerGb',
+    'residentMb',
+  ],
+  'produce-small-16': ['Load generator: produce 3 records per request', 'requestsPerSecond', 'p99Ms'],
+  'peak-rate': ['Load generator: produce and consume 1 MB lz4 batches', 'messagesPerSecond', 'cpuPerMillion'],
+  'consume-4-readers': [
+    'Load generator: 4 consumers read 1 KB records from the page cache',
+    'mbPerSecond',
+    'brokerCpuPerGb',
+  ],
+  'consumers-1000': [
+    'Load generator: 1,000 consumers in 100 groups',
+    'joinSeconds',
+    'deliverSeconds',
+    'rebalanceSeconds',
+  ],
+  'durable-100p': [
+    'Load generator: produce 1 KB records to disk, with Samsa in durable mode and Kafka not flushing',
+    'mbPerSecond',
+  ],
+  'replicas-3': [
+    'Load generator: produce 1 KB records to three nodes, with three replicas',
+    'mbPerSecond',
+    'brokerCpuPerGb',
+    'residentMb',
+  ],
+  failover: ['The longest pause in writes to three nodes', 'brokerKilledMs', 'controllerKilledMs', 'nodeStoppedMs'],
+  'group-settle': ['A consumer group (KIP-848) finishes rebalancing', 'thirdJoinsMs', 'thousandJoinMs'],
+  'partitions-10k': ['One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
+  'quota-neighbour': ['One client produces while another floods the broker', 'withQuotaPercent', 'withoutQuotaPercent'],
+};
+
+/** The rows of the README. */
+const SUMMARY: [label: string, scenario: string, metric: Figure, unit: string][] = [
+  ['Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'],
+  ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
+  ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
+  ['Produce with a load generator', 'produce-12p-1k', 'mbPerSecond', 'MB/s'],
+  ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
+  ['Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'],
+  ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
+];
+
+const SECTIONS = { summary, losses, results: allResults };
+
+/** Fills in each section of the document that lies between `<!-- bench:NAME -->` and `<!-- /bench -->`. */
+export function withResults(document: string, results: Results): string {
+  return document.replaceAll(
+    /(<!-- bench:(\w+) -->).*?(<!-- \/bench -->)/gs,
+    (_, begin, name: keyof typeof SECTIONS, end) => [begin, SECTIONS[name](results), end].join('\n\n'),
+  );
+}
+
+function summary({ scenarios }: Results): string {
+  const rows = SUMMARY.map(([label, name, metric, unit]) => [
+    label,
+    ...valuesOf(scenarios[name]!, metric).map((values) => `${number(median(values))} ${unit}`),
+  ]);
+  return table(['Median'], rows);
+}
+
+/** Lists the results in which Samsa's median is more than 10% worse than Kafka's. */
+function losses({ scenarios }: Results): string {
+  const rows = measuredWorkloads(scenarios).flatMap(([name, [workload, ...metrics]]) =>
+    metrics.flatMap((metric) => {
+      const [samsa = 0, kafka = 0] = valuesOf(scenarios[name]!, metric).map((values) => median(values)!);
+      const loses = /(PerSecond|Percent)$/.test(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
+      return loses ? [[workload, LABELS[metric], number(samsa), number(kafka)]] : [];
+    }),
+  );
+  return table(['Workload', 'Median'], rows);
+}
+
+function allResults({ commit, machine, node, java, kafka, scenarios }: Results): string {
+  const rows = measuredWorkloads(scenarios).flatMap(([name, [workload, ...metrics]]) =>
+    metrics.map((metric, index) => [
+      index === 0 ? `${workload} (\`${name}\`)` : '',
+      LABELS[metric],
+      ...valuesOf(scenarios[name]!, metric).map(withRange),
+    ]),
+  );
+  const versions = `Measured with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
+  return `${table(['Workload', 'Metric'], rows)}\n\n${versions}\nMachine: ${machine}.`;
+}
+
+function measuredWorkloads(scenarios: Results['scenarios']) {
+  return Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
+}
+
+/** The metric's value in each round, for Samsa and for Kafka. */
+function valuesOf({ brokers }: ScenarioResult, metric: Figure): number[][] {
+  return [brokers.samsa, brokers.kafka].map((runs = []) => runs.flatMap((run) => run[metric] ?? []));
+}
+
+function table(firstColumns: string[], rows: string[][]): string {
+  const header = [...firstColumns, 'Samsa', 'Apache Kafka'];
+  return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
+
+function withRange(values: number[]): string {
+  return `**${number(median(values))}** (${number(Math.min(...values))}–${number(Math.max(...values))})`;
+}

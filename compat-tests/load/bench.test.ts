@@ -1,0 +1,15 @@
+/** Runs the benchmarks' raw load generators, which fail if an acknowledged record is missing. */
+import { test } from 'vitest';
+import { outputOf, typescript } from '../harness/commands.ts';
+import { folder } from '../harness/install.ts';
+import { fullTest, isShort } from '../harness/suite.ts';
+
+async function bench(...args: string[]): Promise<void> {
+  console.log(await outputOf(typescript(folder('../bench/bench.ts'), ...args)));
+}
+
+test.each(isShort ? ['produce-small-16', 'peak-rate'] : [])('%s', (scenario) =>
+  bench(scenario, '--against=none', '--rounds=1', '--seconds=1', '--warmup=0'),
+);
+
+fullTest('every scenario, beside Apache Kafka', () => bench());
