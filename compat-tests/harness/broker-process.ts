@@ -73,6 +73,10 @@ export abstract class BrokerProcess {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
 
+  printLog(): void {
+    console.log(`the log of ${this.name} ends with:\n${this.log.slice(-6000)}`);
+  }
+
   /** Resolves once the node responds to requests. Apache Kafka responds only after it has joined its cluster. */
   async start(): Promise<void> {
     this.launch();

@@ -1,8 +1,8 @@
 /** What test files need in addition to vitest. The rest of the harness also works without vitest. */
 import assert from 'node:assert/strict';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { afterAll, beforeAll, test } from 'vitest';
-import { Broker, type BrokerOptions } from './broker.ts';
+import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
+import { Broker, type BrokerOptions, startBroker } from './broker.ts';
 import { Cluster, type ClusterOptions, type NodeDescription } from './cluster.ts';
 
 const args: string[] = JSON.parse(process.env.COMPAT_OPTIONS ?? '[]');
@@ -37,11 +37,32 @@ export async function useBroker(options?: BrokerOptions): Promise<Broker> {
   return broker;
 }
 
+/** Starts a broker for the running scenario, which fails unless the broker shuts down cleanly. */
+export async function scenarioBroker(options?: BrokerOptions): Promise<Broker> {
+  const broker = await startBroker(options);
+  onTestFinished(({ task }) => {
+    if (task.result?.state === 'fail') broker.printLog();
+    return broker.close();
+  });
+  return broker;
+}
+
 /** Provides a cluster to the enclosing file or `describe` block. */
 export function useCluster(nodes: NodeDescription[], options?: ClusterOptions): Cluster {
   const cluster = new Cluster(options);
   beforeAll(() => cluster.start(...nodes));
   afterAll(() => cluster.end());
+  return cluster;
+}
+
+/** Starts a cluster for the running scenario. */
+export async function scenarioCluster(nodes: NodeDescription[], options?: ClusterOptions): Promise<Cluster> {
+  const cluster = new Cluster(options);
+  onTestFinished(({ task }) => {
+    if (task.result?.state === 'fail') for (const node of cluster.nodes) node.printLog();
+    return cluster.end();
+  });
+  await cluster.start(...nodes);
   return cluster;
 }
 

@@ -1,18 +1,9 @@
 /** A raw Kafka protocol connection. Requests can be pipelined, and fail if their response does not arrive in time. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import {
-  codec,
-  type Decoded,
-  type Encodable,
-  inVersions,
-  type Message,
-  messageNamed,
-  Reader,
-  Writer,
-} from 'samsa-kafka/protocol';
-import type * as schemas from '../../../protocol/schema/index.ts';
+import { codec, type Decoded, type Encodable, inVersions, type Message, messageNamed, Reader, Writer } from 'samsa-kafka/protocol';
 import { HANG_MS } from '../wait.ts';
+import type * as schemas from '../../../protocol/schema/index.ts';
 
 type Schemas = typeof schemas;
 type PascalCase<Name extends string> = Name extends `${infer First}_${infer Rest}`
@@ -36,6 +27,14 @@ export type Requester = <Api extends ApiName>(
 export interface RawOptions {
   readonly responseTimeoutMs?: number | undefined;
   readonly clientId?: string | undefined;
+}
+
+/** Sends each request on a new connection, so it keeps working after the broker has restarted. */
+export function requesterOf(address: string, options?: RawOptions): Requester {
+  return async (api, version, body) => {
+    const raw = await Raw.connect(address, options);
+    return raw.request(api, version, body).finally(() => raw.close());
+  };
 }
 
 export class Raw {

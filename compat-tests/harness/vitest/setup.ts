@@ -10,7 +10,7 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 
 beforeEach(({ onTestFailed }) => {
   onTestFailed(() => {
-    for (const { name, log } of BrokerProcess.inUse) console.log(`the log of ${name} ends with:\n${log.slice(-6000)}`);
+    for (const broker of BrokerProcess.inUse) broker.printLog();
   });
 });
 
