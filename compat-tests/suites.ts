@@ -326,8 +326,8 @@ const features: Suites = {
   groups: {
     does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
     tier: 'nightly',
-    files: ['features/groups/groups.mjs'],
-    short: '--only mixed --short',
+    files: ['features/groups/groups.test.ts'],
+    short: '--short',
   },
   reset: {
     does: "Java's consumers, Kafka Streams and a queue worker stay connected while a test broker or cluster is reset",
@@ -349,13 +349,13 @@ const features: Suites = {
   transactions: {
     does: 'transactional producers of every client',
     tier: 'gate',
-    files: ['features/transactions/clients.mjs'],
+    files: ['features/transactions/clients.test.ts'],
   },
   streams: {
     does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',
     tier: 'nightly',
-    files: ['features/transactions/streams.mjs'],
-    short: 'SEEDS=1 CLASSIC_SEEDS=1 KILLS=3 WAITS=0',
+    files: ['features/transactions/streams.test.ts'],
+    short: '--seeds 1 --classic-seeds 1 --kills 3 --no-waits',
   },
   queue: {
     does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
@@ -388,13 +388,13 @@ const features: Suites = {
   console: {
     does: 'every page of the console in Chromium',
     tier: 'gate',
-    files: ['features/console/console.mjs'],
+    files: ['features/console/console.test.ts'],
     short: '--short',
   },
   'console-cluster': {
     does: "the console's cluster operations in Chromium, while nodes are killed",
     tier: 'nightly',
-    files: ['features/console/cluster.mjs'],
+    files: ['features/console/cluster.test.ts'],
   },
   shells: {
     does: 'each kind of command with a terminal, a pipe, a file, /dev/null or nothing as each standard stream; `-- WORD` chooses commands',
@@ -473,25 +473,25 @@ const features: Suites = {
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",
     tier: 'nightly',
-    files: ['features/transactions/flink.mjs'],
+    files: ['features/transactions/flink.test.ts'],
   },
   'console-findings': {
     does: 'the console shows why a group is stuck, the connected clients, and a trace',
     tier: 'nightly',
-    files: ['features/console/findings.mjs'],
+    files: ['features/console/findings.test.ts'],
   },
   'large-groups': {
     does: 'a group of 1,000 members settles; memory use of 10,000 groups',
     tier: 'nightly',
-    files: ['features/groups/scale.mjs'],
+    files: ['features/groups/scale.test.ts'],
   },
 };
 
 const diagnostics: Suites = {
   findings: {
-    does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing; `-- --only NAME`',
+    does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing',
     tier: 'gate',
-    files: ['diagnostics/findings/findings.mjs'],
+    files: ['diagnostics/findings/findings.test.ts'],
     short: '--short',
   },
   chaos: {
@@ -508,15 +508,15 @@ const diagnostics: Suites = {
     short: '--clients librdkafka --designs commit-first,swallowed-error',
   },
   'findings-applications': {
-    does: "the clients' own suites, Kafka's tools, Streams and Connect cause no warning that is not true; `-- SUITE …`",
+    does: "the clients' own suites, Kafka's tools, Streams and Connect cause no warning that is not true",
     tier: 'nightly',
-    files: ['diagnostics/findings/applications.mjs'],
-    short: 'kafkajs librdkafka java',
+    files: ['diagnostics/findings/applications.test.ts'],
+    short: '--short',
   },
   'findings-rolling': {
     does: 'correct clients cause no warning in 30 minutes of rolling restarts of themselves and the brokers; `-- --minutes N`',
     tier: 'nightly',
-    files: ['diagnostics/findings/rolling.mjs'],
+    files: ['diagnostics/findings/rolling.test.ts'],
     short: '--minutes 1',
   },
 };

@@ -15,7 +15,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 
-/** ADDRESS: transactions of the Java client, a command a line, as compat-tests/features/transactions/scenarios.mjs says. */
+/** ADDRESS: transactions of the Java client, a command a line, as compat-tests/features/transactions/scenarios.ts says. */
 public final class Transactions {
     private final Client client;
     private final Map<String, KafkaProducer<byte[], byte[]>> producers = new HashMap<>();

@@ -10,10 +10,10 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { parseArgs, promisify } from 'node:util';
-import { findDoubles, installMembers, startMember, Watch } from '../../features/groups/members.mjs';
+import { findDoubles, installMembers, startMember, Watch } from '../../features/groups/members.ts';
 import { clientNames as shareClients, startClient } from '../../features/share-groups/workers.mjs';
-import { programs as transactional } from '../../features/transactions/programs.mjs';
-import { scenarios as transactions } from '../../features/transactions/scenarios.mjs';
+import { programs as transactional } from '../../features/transactions/programs.ts';
+import { scenarios as transactions } from '../../features/transactions/scenarios.ts';
 import { startKafka, startSamsa } from '../../harness/broker.ts';
 import { javaClassPath } from '../../harness/install.ts';
 import { quickJvm } from '../../harness/java/jvm.ts';

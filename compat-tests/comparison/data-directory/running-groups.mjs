@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { makeSampleGroups, sampleSettings } from '../../features/groups/sample-groups.mjs';
+import { makeSampleGroups, sampleSettings } from '../../features/groups/sample-groups.ts';
 import { startBrokerOn } from '../../harness/broker.ts';
 import { Raw } from '../../harness/raw/connection.ts';
 import { coordinatorReady } from '../../harness/raw/streams-member.ts';

@@ -20,7 +20,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** The commands of actors.mjs, on the Java client. */
+/** The commands of actors.ts, on the Java client. */
 public class Actors {
   public static void main(String[] args) throws Exception {
     Map<String, AtomicBoolean> stops = new HashMap<>();

@@ -1,4 +1,4 @@
-"""The commands of actors.mjs, on librdkafka."""
+"""The commands of actors.ts, on librdkafka."""
 
 import os
 import sys

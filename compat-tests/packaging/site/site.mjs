@@ -8,7 +8,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { extname, join } from 'node:path';
 import { root } from '../../../scripts/project.mjs';
-import { browser, fitsWindow, onPage, seriousOn } from '../../features/console/browser.mjs';
+import { browser, fitsWindow, onPage, seriousOn } from '../../features/console/browser.ts';
 import { run } from '../../harness/install.ts';
 import { step } from '../../harness/wait.ts';
 

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { makeSampleGroups, sampleSettings } from '../../../features/groups/sample-groups.mjs';
+import { makeSampleGroups, sampleSettings } from '../../../features/groups/sample-groups.ts';
 import type { Hidden } from '../../../harness/java/toolbox.ts';
 import { Raw } from '../../../harness/raw/connection.ts';
 import { file, home, run, startOn } from '../transcripts.ts';

@@ -1,42 +1,63 @@
 /** Group members running as child processes, and a checker for their timestamped events. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../../harness/install.ts';
-import { quickJvm } from '../../harness/java/jvm.ts';
+import { type Command, typescript } from '../../harness/commands.ts';
+import { folder, goBuild, pythonWith } from '../../harness/install.ts';
+import { compileJava, quickJvm } from '../../harness/java/jvm.ts';
 
 /** The command that starts a member, by client. Arguments: `ADDRESS GROUP TOPIC key=value…`. */
 const PROGRAMS = {
-  java: () => ['java', ...quickJvm, '-Xmx96m', '-cp', groupsClassPath(), 'Member'],
+  java: () => ['java', ...quickJvm, '-Xmx96m', '-cp', compileJava('features/groups', ['Member']), 'Member'],
   librdkafka: () => [pythonWith('clients/librdkafka'), '-B', folder('features/groups', 'librdkafka_member.py')],
   'franz-go': () => [goBuild('clients/franz-go'), 'member'],
-  kafkajs() {
-    return [process.execPath, folder('clients/kafkajs', 'member.mjs')];
-  },
+  kafkajs: () => typescript(folder('clients/kafkajs/member.ts')),
   'kafka-python': () => [pythonWith('clients/kafka-python'), '-B', folder('features/groups', 'kafka_python_member.py')],
-};
+} satisfies Record<string, () => Command>;
+
+export type MemberClient = keyof typeof PROGRAMS;
+export type Member = ReturnType<typeof startMember>;
+
+interface MemberEvent {
+  readonly member: string;
+  readonly at: number;
+  readonly kind: string;
+  readonly words: string[];
+}
+
+/** The time for which a member owned a partition, or the moment at which it read from one that it did not own. */
+interface Span {
+  readonly member: string;
+  readonly partition: string;
+  readonly kind: string;
+  readonly from: number;
+  to: number;
+}
 
 /** Installs the clients. Returns each client's command for starting a group member. */
-export function installMembers(...clients) {
-  return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()]));
+export function installMembers<Client extends MemberClient>(...clients: Client[]) {
+  return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()])) as Record<
+    Client,
+    Command
+  >;
 }
 
 /** Tracks member events: which partitions each member owns, and which records were read. */
 export class Watch {
-  /** The events as `{ member, at, kind, words }` objects, in the order in which they arrived. */
-  events = [];
+  /** The events, in the order in which they arrived. */
+  readonly events: MemberEvent[] = [];
   /** Maps each running member to the partitions that it most recently reported owning. */
-  owned = new Map();
+  readonly owned = new Map<string, Set<string>>();
   /** How many times each record has been read, keyed by `partition:offset`. */
-  reads = new Map();
-  #waiting = [];
+  readonly reads = new Map<string, number>();
+  #waiting: { condition(): boolean; resolve(at: number): void }[] = [];
 
-  event(member, at, kind, words = []) {
+  event(member: string, at: number, kind: string, words: string[] = []) {
     this.events.push({ member, at, kind, words });
     if (kind === 'starts') this.owned.set(member, new Set());
     if (kind === 'ends') this.owned.delete(member);
     for (const word of words) {
-      if (kind === 'assigned') this.owned.get(member).add(word);
-      if (kind === 'revoked' || kind === 'lost') this.owned.get(member).delete(word);
+      if (kind === 'assigned') this.owned.get(member)!.add(word);
+      if (kind === 'revoked' || kind === 'lost') this.owned.get(member)!.delete(word);
       if (kind === 'read') this.reads.set(word, (this.reads.get(word) ?? 0) + 1);
     }
     this.#waiting = this.#waiting.filter(({ condition, resolve }) => {
@@ -47,7 +68,7 @@ export class Watch {
   }
 
   /** Whether all partitions are evenly distributed among the running members. */
-  isEven(partitions) {
+  isEven(partitions: number) {
     const shares = [...this.owned.values()].map((each) => [...each]);
     const sizes = shares.map(({ length }) => length);
     const all = shares.flat();
@@ -56,7 +77,7 @@ export class Watch {
   }
 
   /** Waits until an event makes `condition` true, and resolves with the time of that event. */
-  when(what, condition, limitMs = 120_000) {
+  when(what: string, condition: () => boolean, limitMs = 120_000): Promise<number> {
     return new Promise((resolve, reject) => {
       if (condition()) return resolve(Date.now());
       const late = setTimeout(() => {
@@ -78,26 +99,27 @@ export class Watch {
  * Describes partitions that had two owners, or were read by one member while another owned them. Uses event timestamps,
  * since output from different members can be reordered. Overlaps within one millisecond cannot be detected.
  */
-export function findDoubles(events) {
-  const spans = [];
-  const open = new Map();
-  const close = (key, at) => {
-    if (open.has(key)) open.get(key).to = at;
+export function findDoubles(events: MemberEvent[]) {
+  const spans: Span[] = [];
+  const open = new Map<string, Span>();
+  const close = (key: string, at: number) => {
+    if (open.has(key)) open.get(key)!.to = at;
     open.delete(key);
   };
   for (const { member, at, kind, words } of events) {
     if (kind === 'ends') for (const [key, span] of open) if (span.member === member) close(key, at);
     for (const word of words) {
-      const [partition] = word.split(':');
+      const [partition = ''] = word.split(':');
       const key = `${member} ${partition}`;
       if (kind === 'revoked' || kind === 'lost') close(key, at);
       else if (!open.has(key)) {
         spans.push({ member, partition, kind, from: at, to: kind === 'read' ? at : Number.POSITIVE_INFINITY });
-        if (kind === 'assigned') open.set(key, spans.at(-1));
+        if (kind === 'assigned') open.set(key, spans.at(-1)!);
       }
     }
   }
-  const overlap = (a, b) => a.partition === b.partition && a.member !== b.member && a.from < b.to && b.from < a.to;
+  const overlap = (a: Span, b: Span) =>
+    a.partition === b.partition && a.member !== b.member && a.from < b.to && b.from < a.to;
   return spans.flatMap((a, index) =>
     spans
       .slice(0, index)
@@ -113,14 +135,14 @@ export function findDoubles(events) {
  * Starts a member process. It prints one `TIME EVENT WORD…` line per event, and leaves the group when its stdin is
  * closed.
  */
-export function startMember(name, watch, [command, ...args]) {
+export function startMember(name: string, watch: Watch, [command, ...args]: Command) {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
   watch.event(name, Date.now(), 'starts');
-  const errors = [];
+  const errors: (string | Buffer)[] = [];
   child.stderr.on('data', (chunk) => errors.push(chunk));
   child.stdin.on('error', () => {});
   createInterface({ input: child.stdout }).on('line', (line) => {
-    const [at, kind, ...words] = line.trim().split(' ');
+    const [at = '', kind = '', ...words] = line.trim().split(' ');
     if (/^\d+$/.test(at)) watch.event(name, Number(at), kind, words);
     else errors.push(`${line}\n`);
   });

@@ -12,11 +12,17 @@
  *   the group's offsets in one transaction, and returns the record count
  */
 import assert from 'node:assert/strict';
+import type { Service } from '../../harness/service.ts';
 
-/**
- * Each scenario receives two client processes, named `one` and `other`, and a `topic()` function that creates a topic
- * with two partitions. Note that each client words its fencing errors differently.
- */
+/** Two processes of one client's program. */
+export interface Processes {
+  readonly one: Service;
+  readonly other: Service;
+}
+
+/** Creates a topic with two partitions, and resolves with its name. */
+type NewTopic = () => Promise<string>;
+
 export const scenarios = {
   async 'commit: a reader that was there before sees all, in order'({ one, other, topic }) {
     const name = await topic();
@@ -40,7 +46,7 @@ export const scenarios = {
       ['c', 'abort'],
       ['d', 'abort'],
       ['e', 'commit'],
-    ]) {
+    ] as const) {
       await transaction(one, name, prefix, 10, how);
     }
     await end(one, name);
@@ -76,7 +82,7 @@ export const scenarios = {
     const turns = [one, other];
     for (let done = 0, turn = 0; done < 40; turn++) {
       const how = turn % 3 === 1 ? 'abort' : 'commit';
-      const taken = Number(await turns[turn % 2].ask(`transform ${sink} group-${sink} ${source} ${sink} 15 ${how}`));
+      const taken = Number(await turns[turn % 2]!.ask(`transform ${sink} group-${sink} ${source} ${sink} 15 ${how}`));
       assert.ok(taken > 0 && taken <= 15, `${taken} records`);
       if (how === 'commit') done += taken;
     }
@@ -84,50 +90,54 @@ export const scenarios = {
     const seen = byPartition(await other.ask(`read ${sink} committed`)).flat();
     assert.deepEqual(seen.sort(), values('a', 40, '!').sort());
   },
-};
+} satisfies Record<string, (context: Processes & { topic: NewTopic }) => Promise<void>>;
 
-/**
- * Checks that each client can read the records written by every client. `clients` maps each client name to an object
- * whose `one` property is that client's process.
- */
-export async function readByAll(clients, topic) {
+/** Checks that each client can read the records written by every client. */
+export async function readByAll(clients: Map<string, Processes>, topic: NewTopic) {
   const name = await topic();
   for (const [client, { one }] of clients) {
     await one.ask(`init mixed ${name}-${client}`);
     await transaction(one, name, `${client}-aborted-`, 6, 'abort', 'mixed');
     await transaction(one, name, `${client}-`, 6, 'commit', 'mixed');
   }
-  const [[, { one: last }]] = clients;
-  await end(last, name);
+  await end([...clients.values()][0]!.one, name);
   const wanted = inPartitions([...clients.keys()].flatMap((client) => values(`${client}-`, 6)));
   for (const [client, { one }] of clients) {
     assert.deepEqual(byPartition(await one.ask(`read ${name} committed`)), wanted, `what ${client} reads`);
   }
 }
 
-async function transaction(client, topic, prefix, count, how = 'commit', producer = 'p') {
+async function transaction(
+  client: Service,
+  topic: string,
+  prefix: string,
+  count: number,
+  how = 'commit',
+  producer = 'p',
+) {
   await client.ask(`begin ${producer}`);
   await client.ask(`send ${producer} ${topic} ${prefix} ${count}`);
   await client.ask(`${how} ${producer}`);
 }
 
 /** Writes the end markers at which readers stop. */
-async function end(client, topic) {
+async function end(client: Service, topic: string) {
   await client.ask(`init end ${topic}-end`);
   await transaction(client, topic, 'end', 2, 'commit', 'end');
 }
 
-const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_, i) => `${prefix}${i}${suffix}`);
+const values = (prefix: string, count: number, suffix = '') =>
+  Array.from({ length: count }, (_, i) => `${prefix}${i}${suffix}`);
 
 /**
  * Splits the values into those for partition 0 and those for partition 1. This works only if every `send` command wrote
  * an even number of values.
  */
-const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
+const inPartitions = (all: string[]) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
 /** Parses the response to `read`, omitting the end markers. */
-function byPartition(response) {
-  const read = response.split(' ').map((word) => [Number(word[0]), word.slice(2)]);
+function byPartition(response: string) {
+  const read = response.split(' ').map((word) => [Number(word[0]), word.slice(2)] as const);
   return [0, 1].map((partition) =>
     read.filter(([at, value]) => at === partition && !/^end\d$/.test(value)).map(([, value]) => value),
   );

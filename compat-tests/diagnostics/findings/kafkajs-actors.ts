@@ -1,13 +1,19 @@
-/** The commands of actors.mjs, on kafkajs. */
+/** The commands of actors.ts, on kafkajs. */
+
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import kafkajs from 'kafkajs';
+import kafkajs, { type Producer } from 'kafkajs';
+import type { ActorCommand } from './actors.ts';
 
-const stops = new Map();
-const report = (id, event) => console.log(`${id} ${event}`.replaceAll('\n', ' '));
+/** A command as it arrives, with every value as text. */
+type Words = Partial<Record<keyof ActorCommand, string>> &
+  Record<'id' | 'address' | 'group' | 'topics' | 'topic', string>;
 
-function kafkaFor({ id, address, tls, sasl }) {
+const stops = new Map<string, AbortController>();
+const report = (id: string, event: string) => console.log(`${id} ${event}`.replaceAll('\n', ' '));
+
+function kafkaFor({ id, address, tls, sasl }: Words) {
   return new kafkajs.Kafka({
     clientId: id,
     brokers: address.split(','),
@@ -18,9 +24,9 @@ function kafkaFor({ id, address, tls, sasl }) {
   });
 }
 
-async function consume(command, stop) {
+async function consume(command: Words, stop: AbortSignal) {
   const { id, group, topics, from = 'earliest', commit = 'auto', workMs = 0, timeoutMs = 30_000, onBad } = command;
-  while (!stop.isRequested) {
+  while (!stop.aborted) {
     const consumer = kafkaFor(command).consumer({
       groupId: group,
       sessionTimeout: Number(timeoutMs),
@@ -40,19 +46,19 @@ async function consume(command, stop) {
         async eachMessage({ topic, partition, message }) {
           report(id, 'record');
           if (String(message.value) === 'bad' && onBad !== 'skip') throw new Error('cannot parse');
-          if (workMs > 0) await sleep(Number(workMs));
+          if (Number(workMs) > 0) await sleep(Number(workMs));
           if (commit === 'record')
             await consumer.commitOffsets([{ topic, partition, offset: String(Number(message.offset) + 1) }]);
         },
       });
-      while (!stop.isRequested && !hasCrashed) await sleep(100);
+      while (!stop.aborted && !hasCrashed) await sleep(100);
     } finally {
       await consumer.disconnect();
     }
   }
 }
 
-async function produce(command, stop) {
+async function produce(command: Words, stop: AbortSignal) {
   const {
     id,
     topic,
@@ -71,9 +77,9 @@ async function produce(command, stop) {
     createPartitioner: hash === 'other' ? LegacyPartitioner : DefaultPartitioner,
     ...(transactionalId && { transactionalId, idempotent: true, maxInFlightRequests: 1 }),
   };
-  let producer;
+  let producer: Producer | undefined;
   try {
-    for (let i = 0; i < Number(count) && !stop.isRequested; i++) {
+    for (let i = 0; i < Number(count) && !stop.aborted; i++) {
       if (isPerRecord) await producer?.disconnect();
       if (producer === undefined || isPerRecord) {
         producer = kafkaFor(command).producer(options);
@@ -92,14 +98,15 @@ async function produce(command, stop) {
 
 report('-', 'ready');
 for await (const line of createInterface({ input: process.stdin })) {
-  const command = Object.fromEntries(line.split(' ').map((word) => word.split(/=(.*)/, 2)));
+  const command: Words = Object.fromEntries(line.split(' ').map((word) => word.split(/=(.*)/, 2)));
   const { id } = command;
   if (command.do === 'stop') {
-    stops.get(id).isRequested = true;
+    stops.get(id)!.abort();
     continue;
   }
-  stops.set(id, { isRequested: false });
-  (command.do === 'consume' ? consume : produce)(command, stops.get(id))
+  const stop = new AbortController();
+  stops.set(id, stop);
+  (command.do === 'consume' ? consume : produce)(command, stop.signal)
     .catch((failure) => report(id, `error ${failure.message}`))
     .then(() => report(id, 'done'));
 }

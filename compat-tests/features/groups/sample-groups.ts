@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { buildBatch } from 'samsa-kafka/protocol';
+import type { Requester, RequestOf } from '../../harness/raw/connection.ts';
 import {
   coordinatorReady,
   countingTopology,
@@ -12,7 +13,7 @@ import {
   settle,
 } from '../../harness/raw/streams-member.ts';
 import { until } from '../../harness/wait.ts';
-import { RawMember } from './raw-member.mjs';
+import { RawMember } from './raw-member.ts';
 
 const SESSION_MS = 900_000;
 /** The timestamp of each partition's first record. Later records are one hour apart. */
@@ -42,19 +43,27 @@ export const sampleSettings = [
  * - `idle`: an empty consumer group
  * - `old`, `counts`, `workers`: a classic, a streams and a share group with one member each
  *
- * @param request takes an API name, a version and a body
  * @returns the members of `moving` and `counts`
  */
-export async function makeSampleGroups(request) {
+export async function makeSampleGroups(request: Requester) {
   await fill(request, { orders: 4, bills: 1 });
   await coordinatorReady(request, 'moving');
-  const commit = async (groupId, memberId, generationIdOrMemberEpoch, name, offsets) => {
+  const commit = async (
+    groupId: string,
+    memberId: string,
+    generationIdOrMemberEpoch: number,
+    name: string,
+    offsets: number[],
+  ) => {
     const partitions = offsets.map((committedOffset, partitionIndex) => ({ partitionIndex, committedOffset }));
     const body = { groupId, memberId, generationIdOrMemberEpoch, topics: [{ name, partitions }] };
     const { topics } = await request('OffsetCommit', 9, body);
-    assert.deepEqual(new Set(topics[0].partitions.map(({ errorCode }) => errorCode)), new Set([0]));
+    assert.deepEqual(new Set(topics[0]!.partitions.map(({ errorCode }) => errorCode)), new Set([0]));
   };
-  const join = async (identity, subscription = { subscribedTopicNames: ['orders'] }) => {
+  const join = async (
+    identity: RequestOf<'ConsumerGroupHeartbeat'>,
+    subscription: typeof identity = { subscribedTopicNames: ['orders'] },
+  ) => {
     const member = new RawMember(identity, request);
     await member.join(subscription);
     return member;
@@ -81,9 +90,9 @@ export async function makeSampleGroups(request) {
 
   const counter = new StreamsMember(request, joining('counts', 'counter', countingTopology('counts', 'bills')));
   await settle(request, [counter]);
-  await commit('counts', 'counter', counter.next.memberEpoch, 'bills', [3]);
+  await commit('counts', 'counter', counter.next.memberEpoch!, 'bills', [3]);
 
-  let worker = { memberEpoch: 0, subscribedTopicNames: ['bills'] };
+  let worker: RequestOf<'ShareGroupHeartbeat'> = { memberEpoch: 0, subscribedTopicNames: ['bills'] };
   await until('the partition of the share group', async () => {
     const response = await request('ShareGroupHeartbeat', 1, { groupId: 'workers', memberId: 'worker', ...worker });
     assert.equal(response.errorCode, 0);
@@ -93,7 +102,7 @@ export async function makeSampleGroups(request) {
   return { first, second, counter };
 }
 
-async function fill(request, partitionCounts) {
+async function fill(request: Requester, partitionCounts: Record<string, number>) {
   const records = buildBatch(
     Array.from({ length: 10 }, (_, at) => ({
       timestamp: FIRST_TIMESTAMP + at * 3_600_000,
@@ -112,13 +121,13 @@ async function fill(request, partitionCounts) {
       };
       await until(`a leader of ${name}`, async () => {
         const { responses } = await request('Produce', 12, body);
-        return responses[0].partitionResponses[0].errorCode === 0;
+        return responses[0]!.partitionResponses[0]!.errorCode === 0;
       });
     }
   }
 }
 
-async function joinClassic(request, groupId) {
+async function joinClassic(request: Requester, groupId: string) {
   // ConsumerProtocol v0: a subscription to `bills` and an assignment of its partition 0, without user data.
   const metadata = Buffer.from('0000' + '00000001000562696c6c73' + 'ffffffff', 'hex');
   const assignment = Buffer.from('0000' + '00000001000562696c6c73' + '0000000100000000' + 'ffffffff', 'hex');

@@ -1,4 +1,6 @@
-import { folder, goBuild, javaClassPath, pythonWith } from '../../harness/install.ts';
+import { javaClassPath } from '../../clients/clients.ts';
+import { type Command, typescript } from '../../harness/commands.ts';
+import { folder, goBuild, pythonWith } from '../../harness/install.ts';
 import { quickJvm } from '../../harness/java/jvm.ts';
 
 /** The command that starts each client's test program. The broker address is appended as the last argument. */
@@ -8,5 +10,5 @@ export const programs = {
   'franz-go': () => [goBuild('clients/franz-go'), 'transactions'],
   sarama: () => [goBuild('clients/sarama'), 'transactions'],
   aiokafka: () => [pythonWith('clients/aiokafka'), folder('clients/aiokafka', 'transactions.py')],
-  kafkajs: () => [process.execPath, folder('clients/kafkajs', 'transactions.mjs')],
-};
+  kafkajs: () => typescript(folder('clients/kafkajs/transactions.ts')),
+} satisfies Record<string, () => Command>;

@@ -1,16 +1,20 @@
 /** Sample schemas for the Schemas page. */
-import { largeTopic, post } from './data.mjs';
+
+import type { Broker } from '../../harness/broker.ts';
+import { post } from '../../harness/http.ts';
+import { largeTopic } from './data.ts';
 
 export const subject = `${largeTopic}-value`;
 
-const record = (name, ...fields) => JSON.stringify({ type: 'record', name, namespace: 'shop', fields });
+const record = (name: string, ...fields: object[]) =>
+  JSON.stringify({ type: 'record', name, namespace: 'shop', fields });
 const id = { name: 'id', type: 'string' };
 const status = { name: 'status', type: 'string' };
-const quantity = (type) => ({ name: 'quantity', type });
+const quantity = (type: string) => ({ name: 'quantity', type });
 const coupon = { name: 'coupon', type: ['null', 'string'], default: null };
 
 /** Registers three versions of `subject`, plus one more subject for each of the other schema formats. */
-export async function registerSchemas({ url }) {
+export async function registerSchemas({ url }: Broker) {
   const schemas = [
     [subject, { schema: record('Order', id, quantity('int')) }],
     [subject, { schema: record('Order', id, { ...status, default: 'placed' }, quantity('int')) }],

@@ -2,26 +2,26 @@
  * A consumer group member (KIP-848) implemented with raw protocol requests. It revokes partitions immediately and
  * honors the heartbeat interval.
  */
-import { Raw } from '../../harness/raw/connection.ts';
+import { Raw, type Requester, type RequestOf, type ResponseOf } from '../../harness/raw/connection.ts';
+
+type Heartbeat = RequestOf<'ConsumerGroupHeartbeat'>;
 
 /** The retriable error codes: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR. */
 const PASSING = new Set([14, 15, 16]);
 
 export class RawMember {
   epoch = 0;
-  /** The member's current assignment, with one `{ topicId, partitions }` entry per topic. */
-  assignment = [];
-  #raw;
-  #identity;
-  #request;
-  #timer;
+  assignment: NonNullable<ResponseOf<'ConsumerGroupHeartbeat'>['assignment']>['topicPartitions'] = [];
+  readonly #identity: Heartbeat;
+  readonly #request: Requester;
+  #raw: Raw | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   /**
    * @param identity `groupId`, `memberId`, and optionally `instanceId`
-   * @param request sends a request, given an API name, a version and a body. By default it uses the connection opened
-   * by `connect`
+   * @param request by default, uses the connection that `connect` opens
    */
-  constructor(identity, request = (...asked) => this.#raw.request(...asked)) {
+  constructor(identity: Heartbeat, request: Requester = (...asked) => this.#raw!.request(...asked)) {
     this.#identity = identity;
     this.#request = request;
   }
@@ -30,7 +30,7 @@ export class RawMember {
     return this.assignment.reduce((sum, { partitions }) => sum + partitions.length, 0);
   }
 
-  async connect(address) {
+  async connect(address: string) {
     this.#raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
     // Send a request to make sure that the broker has accepted the connection, which may still be in the listener's
     // backlog.
@@ -39,16 +39,15 @@ export class RawMember {
   }
 
   /** @param subscription `subscribedTopicNames` or `subscribedTopicRegex`, and other fields of the first heartbeat */
-  join(subscription) {
+  join(subscription: Heartbeat) {
     return this.beat({ rebalanceTimeoutMs: 300_000, topicPartitions: [], ...subscription });
   }
 
   /** Sends one heartbeat and applies the response. Throws on non-retriable errors. */
-  async beat(fields = {}) {
+  async beat(fields: Heartbeat = {}) {
     const body = { ...this.#identity, memberEpoch: this.epoch, ...fields };
     for (;;) {
       const response = await this.#request('ConsumerGroupHeartbeat', 1, body);
-      if (response === 'closed') throw new Error(`the connection of ${body.memberId} is closed`);
       if (response.errorCode === 0) {
         this.epoch = response.memberEpoch;
         this.assignment = response.assignment?.topicPartitions ?? this.assignment;
@@ -66,7 +65,7 @@ export class RawMember {
   }
 
   /** Joins and sends heartbeats until `close`. Rejects on error. */
-  async run(subscription) {
+  async run(subscription: Heartbeat) {
     for (let response = await this.join(subscription); this.#raw !== undefined; ) {
       if (response.assignment !== null) {
         response = await this.report();

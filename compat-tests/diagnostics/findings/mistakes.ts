@@ -1,33 +1,49 @@
-/**
- * Each mistake, and its corrected twin. `run` resolves once the mistake has been made, or once the twin has done its
- * work. Every topic, group and client ID begins with `name`, which is unique.
- *
- * - `code`: the finding. It must be the only one.
- * - `says`: text that the finding must contain, by library if it differs
- * - `isGroup`: whether it runs in both group protocols
- */
+/** Each mistake, and its corrected twin. Every topic, group and client ID begins with `name`, which is unique. */
+
+import type { ClientOptions, Library } from './actors.ts';
+import type { Context } from './context.ts';
+
+/** A value for all libraries, or one for each. */
+type ByLibrary<T> = T | (Partial<Record<Library, T>> & { other: T });
+
+interface Mistake {
+  /** The finding. It must be the only one. */
+  readonly code: ByLibrary<string>;
+  /** Text that the finding must contain. */
+  readonly says: ByLibrary<RegExp>;
+  /** Whether it runs in both group protocols. */
+  readonly isGroup?: boolean;
+  /** Whether the finding lacks the client ID, and so is recognized by its text. */
+  readonly isAnonymous?: boolean;
+  /** Resolves once the mistake has been made, or once the twin has done its work. */
+  run(context: Context): Promise<unknown>;
+}
+
+export function forLibrary<T extends string | RegExp>(value: ByLibrary<T>, library: Library): T {
+  return typeof value === 'string' || value instanceof RegExp ? value : (value[library] ?? value.other);
+}
 
 const FOREVER = 1_000_000;
 
-async function poisonPill({ isMistake, topic, seed, consume }, onBad) {
+async function poisonPill({ isMistake, topic, seed, consume }: Context, onBad: 'retry' | 'restart') {
   await topic();
   await seed(['a', 'b', 'bad', 'c']);
   await consume({ commit: 'record', onBad: isMistake ? onBad : 'skip' }).when('record', isMistake ? 7 : 4);
 }
 
-async function schemaId({ isMistake, name, topic, produce, register }, wrongValue) {
+async function schemaId({ isMistake, name, topic, produce, register }: Context, wrongValue: string) {
   await topic();
   const id = await register(`${name}-value`);
   await produce({ value: isMistake ? wrongValue : `00${id.toString(16).padStart(8, '0')}00` }).when('sent');
 }
 
-async function listener({ isMistake, topic, produce }, wrong, right) {
+async function listener({ isMistake, topic, produce }: Context, wrong: ClientOptions, right: ClientOptions) {
   await topic();
   const producer = produce(isMistake ? wrong : right);
   if (!isMistake) await producer.when('sent');
 }
 
-export const MISTAKES = {
+export const MISTAKES: Record<string, Mistake> = {
   latest: {
     code: 'starts-at-latest',
     isGroup: true,
@@ -168,7 +184,7 @@ export const MISTAKES = {
     async run({ isMistake, library, topic, produce }) {
       await topic(6);
       await produce({ count: 20, isKeyed: true, hash: 'murmur2' }).when('sent', 20);
-      const other = { count: 20, isKeyed: true, hash: isMistake ? 'other' : 'murmur2' };
+      const other = { count: 20, isKeyed: true, hash: isMistake ? 'other' : 'murmur2' } as const;
       await produce(other, library === 'java' ? 'librdkafka' : library).when('sent', 20);
     },
   },

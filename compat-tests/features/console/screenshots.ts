@@ -1,18 +1,21 @@
-/** Regenerates the screenshots in docs/console.md and the README. */
+/** Regenerates the screenshots in docs/console.md and the README. Run it with `node scripts/run.mjs FILE`. */
+
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../../scripts/project.mjs';
-import { startSamsaWithHttp } from '../../harness/broker.ts';
-import { aptInstall, launchChromium } from '../../harness/chromium.ts';
-import { npmInstall, run } from '../../harness/install.ts';
-import { fill, largeTopic } from './data.mjs';
-import { registerSchemas, subject } from './schemas.mjs';
+import { startBroker } from '../../harness/broker.ts';
+import { launchChromium } from '../../harness/chromium.ts';
+import type { BodyOf } from '../../harness/http.ts';
+import { aptInstall, run } from '../../harness/install.ts';
+import { fill, largeTopic } from './data.ts';
+import { startQueue } from './queue.ts';
+import { registerSchemas, subject } from './schemas.ts';
 
 const folder = join(root, 'docs', 'console');
 
 aptInstall('fonts-inter', 'fonts-jetbrains-mono', 'pngquant');
-const broker = await startSamsaWithHttp();
-const browser = await launchChromium(await import('playwright-core'));
+const broker = await startBroker({ http: true });
+const browser = await launchChromium();
 try {
   await fill(broker);
   const context = await browser.newContext({ viewport: { width: 1280, height: 660 } });
@@ -46,7 +49,7 @@ try {
   await page.unrouteAll({ behavior: 'wait' });
   await page.goto('about:blank');
 
-  const stopWorkers = await (await import('./queue.mjs')).startQueue(broker);
+  const stopWorkers = await startQueue(broker);
   await page.setViewportSize({ width: 1280, height: 780 });
   await page.goto(`${broker.url}/#/queues/emails`);
   await page.getByRole('table', { name: 'Dead letters' }).waitFor();
@@ -54,13 +57,13 @@ try {
   await stopWorkers();
 } finally {
   await browser.close();
-  await broker.stop();
+  await broker.close();
 }
 // The README's screenshot is part of the npm package, which has a size limit.
 run('pngquant', ['--force', '--strip', '--ext', '.png', ...readdirSync(folder).map((name) => join(folder, name))]);
 
 /** A mock `/cluster` response in which one of three nodes is catching up. */
-function ofThree({ clusterId, nodes: [node] }) {
+function ofThree({ clusterId, nodes: [node] }: BodyOf<'cluster'>) {
   const shares = [{ leads: 278 }, { leads: 277 }, { leads: 0, behind: 12, behindBytes: 96_000_000 }];
   const nodes = shares.map((share, at) => {
     const [id, rack] = [at + 1, `eu-${'abc'[at]}`];
@@ -75,10 +78,10 @@ function ofThree({ clusterId, nodes: [node] }) {
 }
 
 /** A mock `/broker/history` response: one hour with two traffic peaks. */
-function hour(nowMs, id) {
+function hour(nowMs: number, id: number) {
   const seconds = Array.from({ length: 360 }, (_, index) => Math.round(nowMs / 1000) - (359 - index) * 10);
-  const noise = (index) => Math.sin(index * 12.9898) * Math.cos(index * 4.1414);
-  const column = (middle, wave, rough) =>
+  const noise = (index: number) => Math.sin(index * 12.9898) * Math.cos(index * 4.1414);
+  const column = (middle: number, wave: number, rough: number) =>
     seconds.map(
       (_, index) => (middle + wave * Math.sin(index / 30) ** 3 + (rough / 2) * noise(index + id)) * (1.25 - id / 4),
     );

@@ -1,5 +1,7 @@
 /** A realistic data set: 200 topics, one of them with 1,000,000 records, and 20 groups. */
 import { BatchView, buildBatch } from 'samsa-kafka/protocol';
+import type { Broker } from '../../harness/broker.ts';
+import { post } from '../../harness/http.ts';
 import { Raw } from '../../harness/raw/connection.ts';
 
 export const largeTopic = 'shop.orders';
@@ -38,7 +40,7 @@ const recordsInBatch = 4000;
 const products = ['Earl Grey', 'Assam', 'Darjeeling', 'Sencha', 'Rooibos', 'Oolong', 'Matcha', 'Lapsang Souchong'];
 const cities = ['Prague', 'Vienna', 'Berlin', 'Turin', 'Lyon', 'Kraków', 'Zürich'];
 
-export async function fill({ address, url }) {
+export async function fill({ address, url }: Broker) {
   const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   const names = [...new Set([largeTopic, ...others])];
   const topics = names.map((name, index) => ({
@@ -69,18 +71,7 @@ export async function fill({ address, url }) {
   }
 }
 
-export async function post(url, body, headers = {}) {
-  const response = await fetch(url, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', ...headers },
-    body: JSON.stringify(body),
-  });
-  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
-  const text = await response.text();
-  return text === '' ? undefined : JSON.parse(text);
-}
-
-function order(index, startMs) {
+function order(index: number, startMs: number) {
   const value = {
     id: `ord_${(100_000 + index * 7).toString(36)}`,
     status: ['placed', 'paid', 'shipped', 'delivered'][index % 4],
@@ -97,7 +88,7 @@ function order(index, startMs) {
 }
 
 /** Copies a batch and shifts its timestamps so that they start at `startMs`. */
-function shifted(batch, startMs) {
+function shifted(batch: Buffer, startMs: number) {
   const copy = Buffer.from(batch);
   copy.writeBigInt64BE(BigInt(startMs), 27);
   // `setMaxTimestamp` also recomputes the batch's checksum.
@@ -105,9 +96,9 @@ function shifted(batch, startMs) {
   return copy;
 }
 
-async function produce(raw, name, index, records) {
+async function produce(raw: Raw, name: string, index: number, records: Buffer) {
   const topicData = [{ name, partitionData: [{ index, records }] }];
   const response = await raw.request('Produce', 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData });
-  const { errorCode } = response.responses[0].partitionResponses[0];
+  const { errorCode } = response.responses[0]!.partitionResponses[0]!;
   if (errorCode !== 0) throw new Error(`${name}-${index}: error ${errorCode}`);
 }

@@ -2,26 +2,41 @@
  * Launches Chromium for the console scenarios, and defines the checks that are applied to every page. With
  * `SCREENSHOTS=folder`, a screenshot of each checked page is saved in that folder.
  */
-import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { launchChromium } from '../../harness/chromium.ts';
-import { folder, npmInstall } from '../../harness/install.ts';
 
-const axe = readFileSync(folder('features/console', 'node_modules', 'axe-core', 'axe.min.js'), 'utf8');
-export const browser = await launchChromium(await import('playwright-core'));
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import axe, { type AxeResults } from 'axe-core';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { launchChromium } from '../../harness/chromium.ts';
+
+export interface PageOptions extends BrowserContextOptions {
+  /** Whether an error in the browser's console is expected. */
+  readonly permits?: (fault: string) => boolean;
+}
+
+/** The first page launches it. */
+let browser: Promise<Browser> | undefined;
+
+export async function closeBrowser(): Promise<void> {
+  await (await browser)?.close();
+}
 
 /** Opens a page in a new browser session, and asserts that it causes no errors. */
-export async function onPage(url, work, options = {}) {
+export async function onPage<T>(
+  url: string,
+  work: (page: Page, startedMs: number) => Promise<T>,
+  options: PageOptions = {},
+) {
   const { permits = () => false, ...settings } = options;
-  const context = await browser.newContext(settings);
-  const faults = [];
+  browser ??= launchChromium();
+  const context = await (await browser).newContext(settings);
+  const faults: string[] = [];
   context.on('request', (request) => {
     const { origin, protocol } = new URL(request.url());
     if (protocol !== 'data:' && origin !== new URL(url).origin) faults.push(`a request to ${request.url()}`);
   });
   const page = await context.newPage();
-  page.on('pageerror', (error) => faults.push(error.stack));
+  page.on('pageerror', (error) => faults.push(error.stack ?? error.message));
   page.on('console', (message) => {
     if (['error', 'warning'].includes(message.type()) && !permits(message.text())) faults.push(message.text());
   });
@@ -32,17 +47,17 @@ export async function onPage(url, work, options = {}) {
     assert.deepEqual(faults, []);
     return result;
   } catch (error) {
-    if (faults.length > 0) console.log(`# ${faults.join('\n# ')}`);
+    if (faults.length > 0) console.log(faults.join('\n'));
     throw error;
   } finally {
     await context.close();
   }
 }
 
-export async function seriousOn(page, name) {
+export async function seriousOn(page: Page, name: string) {
   await picture(page, name);
-  await page.evaluate(axe);
-  const { violations } = await page.evaluate(() => window.axe.run());
+  await page.evaluate(axe.source);
+  const { violations } = await page.evaluate<AxeResults>('axe.run()');
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   const told = serious.map(
     ({ id, nodes }) =>
@@ -54,12 +69,12 @@ export async function seriousOn(page, name) {
   assert.deepEqual(told, [], name);
 }
 
-export async function fitsWindow(page, name) {
+export async function fitsWindow(page: Page, name: string) {
   await picture(page, name);
-  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), page.viewportSize().width, name);
+  assert.equal(await page.evaluate('document.documentElement.scrollWidth'), page.viewportSize()!.width, name);
 }
 
-async function picture(page, name) {
+async function picture(page: Page, name: string) {
   const { SCREENSHOTS } = process.env;
   if (SCREENSHOTS === undefined) return;
   await page.screenshot({ path: join(SCREENSHOTS, `${name.replace(/\W+/g, '-')}.png`), animations: 'disabled' });

@@ -1,27 +1,36 @@
 /**
  * Sets up a queue in an unhealthy state, with busy workers, a backlog, messages that keep failing, and dead letters.
  */
-import { queue, Reject } from 'samsa-kafka/queue';
+import { type Queue, type QueueMessage, queue, Reject } from 'samsa-kafka/queue';
+import type { Broker } from '../../harness/broker.ts';
+import { type BodyOf, fetchJson } from '../../harness/http.ts';
 import { until } from '../../harness/wait.ts';
 
-const mail = (to, template = 'order-shipped') => ({ to, template, order: `ord_${to.length}k${to.charCodeAt(0)}` });
+type Mail = ReturnType<typeof mail>;
+type State = BodyOf<'queueDetails'>;
+
+const mail = (to: string, template = 'order-shipped') => ({
+  to,
+  template,
+  order: `ord_${to.length}k${to.charCodeAt(0)}`,
+});
 
 /** Resolves with a function that stops the workers. */
-export async function startQueue({ address: brokers, url }) {
-  const queues = [];
-  const open = (clientId) => {
+export async function startQueue({ address: brokers, url }: Broker) {
+  const queues: Queue<Mail>[] = [];
+  const open = (clientId: string) => {
     queues.push(queue('emails', { brokers, clientId, deadLetterTopic: 'dlq.emails' }));
-    return queues.at(-1);
+    return queues.at(-1)!;
   };
-  const state = async () => (await fetch(`${url}/queues/emails`)).json();
+  const state = () => fetchJson<State>(`${url}/queues/emails`);
   /**
    * Adds the values to the queue, and runs a worker whose handler fails until `isDone` reports that the queue is in the
    * desired state.
    */
-  const fail = async (values, isDone, { isOnce = false } = {}) => {
+  const fail = async (values: Mail[], isDone: (state: State) => boolean, { isOnce = false } = {}) => {
     const emails = open('setup');
     for (const value of values) await emails.add(value);
-    const handle = (message) => {
+    const handle = (message: QueueMessage<Mail>) => {
       if (isOnce) void worker.pause();
       throw message.json().to.includes('@') ? new Error('the mail server is busy') : new Reject('no address');
     };
@@ -40,5 +49,7 @@ export async function startQueue({ address: brokers, url }) {
   first.process(() => new Promise(() => {}), { concurrency: 10 });
   second.process(() => new Promise(() => {}), { concurrency: 6 });
   await until('busy workers', async () => (await state()).inFlight === 16);
-  return () => Promise.all(queues.map((each) => each.close({ force: true })));
+  return async () => {
+    await Promise.all(queues.map((each) => each.close({ force: true })));
+  };
 }
