@@ -52,7 +52,7 @@ const topLevelRules: ImportRules = {
   'index.ts': [...belowEntryPoints, 'embedded'],
   cli: [...belowEntryPoints, 'embedded', 'index.ts'],
   // `samsa chaos` reaches the broker only through the control interface.
-  'cli/chaos': [...shared, 'cli'],
+  'cli/chaos': [...shared, 'cli', 'services/init'],
   'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
   'sandbox-worker.ts': [...configured, 'services'],
 };
@@ -133,7 +133,7 @@ const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'cli/chaos/test-broker.ts'],
+  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'cli/chaos/run/test-broker.ts'],
   https: ['services/http', 'common/platform'],
   http2: [],
   worker_threads: ['common/platform'],

@@ -39,9 +39,10 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa start --test --init samsa.yaml',
   ],
   chaos: [
+    'samsa chaos',
     'samsa chaos --init orders.yaml -- python billing.py',
     'samsa chaos --init orders.yaml --exactly-once --junit chaos.xml -- java -jar billing.jar',
-    "samsa chaos --init orders.yaml --before 'rm -f billing.db' --check 'python check.py' -- python billing.py",
+    "samsa chaos --init orders.yaml --before 'rm -f billing.db' --state 'sqlite3 billing.db .dump' -- python billing.py",
   ],
   'topic list': ['samsa topic list', 'samsa topic list --internal --json'],
   'topic describe': ['samsa topic describe orders'],

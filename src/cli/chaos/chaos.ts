@@ -1,4 +1,4 @@
-/** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0141). */
+/** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0210). */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { count } from '../../common/collections/wording.ts';
@@ -7,18 +7,30 @@ import { Output, type OutputStream } from '../commands/output.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from '../stop-signals.ts';
-import { explain, type RunResult } from './explain.ts';
-import { type ChaosFlags, type Setup, UntestableError } from './options.ts';
-import { checkTrialId, plan, replay } from './plan.ts';
-import { shellLine } from './process-tree.ts';
-import { agreed, type Reference, runReference, unusedIgnores } from './reference.ts';
-import { conclusion, failureLines, junitXml, type Report, section } from './report.ts';
+import { loadConfig } from './config.ts';
+import { checkAccepted, checkTrialId, plan, replay } from './faults/plan.ts';
+import { type ChaosFlags, type Config, type Setup, UntestableError } from './options.ts';
+import { valuesByPath } from './outputs/compare.ts';
+import { isWithin, STATE } from './outputs/item.ts';
+import { checkCommands } from './reference/advice.ts';
+import { confirmReference, establishReference, type Reference } from './reference/reference.ts';
+import { conclusion, failureLines, junitXml, type Report, remarksOn, section } from './report/format.ts';
+import { type RunResult, replayCommand, resultOf } from './report/result.ts';
+import { gapsOf, summarize, whyUndecided } from './report/summary.ts';
 import { runTrial } from './trial.ts';
 
+/** Longer than kafkajs, Sarama and kafka-go retry by default. */
+const DEFAULT_OUTAGE_MS = 30_000;
 const DEFAULT_SETTLE_MS = 1000;
 const DEFAULT_TIMEOUT_MS = 60_000;
 const EXIT_CODES = { passed: ExitCode.OK, failed: ExitCode.FAILED, untestable: ExitCode.USAGE } as const;
-const MARKS = { passed: ['green', '✓'], failed: ['red', '✗'], skipped: ['yellow', '-'] } as const;
+const MARKS = {
+  passed: ['green', '✓'],
+  failed: ['red', '✗'],
+  warning: ['yellow', '!'],
+  skipped: ['yellow', '-'],
+  pending: ['yellow', '?'],
+} as const;
 
 export interface ChaosHost {
   readonly env: NodeJS.ProcessEnv;
@@ -29,38 +41,35 @@ export interface ChaosHost {
 }
 
 /** Resolves to the exit code once every process that it started has ended. */
-export async function chaos(command: readonly string[], flags: ChaosFlags, host: ChaosHost): Promise<number> {
+export async function chaos(command: readonly string[], given: ChaosFlags, host: ChaosHost): Promise<number> {
   const interruption = new AbortController();
   const interrupt = (signal: Parameters<typeof exitCodeOf>[0]): void => interruption.abort(exitCodeOf(signal));
   const stopSignals = new StopSignals(host.signals, interrupt, interrupt);
-  const setup: Setup = {
-    command,
-    flags,
-    env: host.env,
-    clock: new SystemClock(),
-    signal: interruption.signal,
-    settleMs: flags.settle ?? DEFAULT_SETTLE_MS,
-    timeoutMs: flags.timeout ?? DEFAULT_TIMEOUT_MS,
-    onOutput: (text) => void (flags.verbose === true && host.stderr.write(text)),
-  };
   const progress = new Output(host.stderr, false);
   const runs: RunResult[] = [];
+  let { commands, flags }: Pick<Config, 'commands' | 'flags'> = { commands: [command], flags: given };
+  let notTested: string[] = [];
   let error: Report['error'] = null;
   try {
-    await runAll(setup, progress, runs);
+    const setup = setupOf(await loadConfig(command, given), host, interruption.signal);
+    ({ commands, flags } = setup);
+    notTested = await runAll(setup, progress, runs, (fault) => replayCommand(command, given, fault));
+    const reason = runs.some(isFailed) ? undefined : whyUndecided(runs);
+    if (reason !== undefined) throw new UntestableError(reason);
   } catch (failure) {
     error = errorOf(failure);
   } finally {
     stopSignals.dispose();
   }
   if (interruption.signal.aborted) return interruption.signal.reason;
-  const hasFailed = runs.some(({ status }) => status === 'failed');
-  const report: Report = { status: hasFailed ? 'failed' : error === null ? 'passed' : 'untestable', error, runs };
+  const hasFailed = runs.some(isFailed);
+  const status = hasFailed ? 'failed' : error === null ? 'passed' : 'untestable';
+  const report: Report = { status, error, properties: summarize(runs), notTested, runs };
   print(report, new Output(host.stdout, flags.json === true), progress);
   if (flags.junit === undefined) return EXIT_CODES[report.status];
   try {
     await mkdir(dirname(flags.junit), { recursive: true });
-    await writeFile(flags.junit, junitXml(report, shellLine(command)));
+    await writeFile(flags.junit, junitXml(report, commands.flat().join(' ')));
     return EXIT_CODES[report.status];
   } catch (failure) {
     progress.line(`samsa: cannot write --junit ${flags.junit}: ${sentence(failure).text}`);
@@ -68,49 +77,81 @@ export async function chaos(command: readonly string[], flags: ChaosFlags, host:
   }
 }
 
-/** Adds to `runs` as it goes, so that they are reported even if a later one cannot be made. */
-async function runAll(setup: Setup, progress: Output, runs: RunResult[]): Promise<void> {
-  const { flags, clock } = setup;
+function isFailed({ status }: Pick<RunResult, 'status'>): boolean {
+  return status === 'failed';
+}
+
+function setupOf(config: Config, { env, stderr }: ChaosHost, signal: AbortSignal): Setup {
+  const { flags } = config;
   if (flags.replay !== undefined) checkTrialId(flags.replay);
+  flags.accept?.forEach(checkAccepted);
+  checkCommands(config);
+  return {
+    ...config,
+    env,
+    clock: new SystemClock(),
+    signal,
+    outageMs: flags.outage ?? DEFAULT_OUTAGE_MS,
+    settleMs: flags.settle ?? DEFAULT_SETTLE_MS,
+    timeoutMs: flags.timeout ?? DEFAULT_TIMEOUT_MS,
+    onOutput: (text) => void (flags.verbose === true && stderr.write(text)),
+  };
+}
+
+/**
+ * Adds to `runs` as it goes, so that they are reported even if a later one cannot be made. Resolves to the situations
+ * that were not tested.
+ */
+async function runAll(setup: Setup, progress: Output, runs: RunResult[], replayOf: (fault: string) => string) {
+  const { flags, clock } = setup;
   progress.line('Running the application twice without faults');
-  let reference = agreed(await runReference(setup, false), await runReference(setup, true));
+  let reference = await establishReference(setup);
   progress.line(`${progress.style(...MARKS.passed)} ${describeReference(reference)}`);
-  for (const part of unusedIgnores(reference, flags.ignore ?? []))
-    progress.line(`--ignore ${part} matches nothing in the output`);
+  for (const part of unusedIgnores(reference, flags)) progress.line(`--ignore ${part} matches nothing in the output`);
   reportIgnored(flags.ignore ?? [], reference, progress);
   const { profile } = reference;
   const trials = flags.replay === undefined ? plan(profile, flags.runs) : replay(profile, flags.replay, flags.runs);
-  if (!profile.signals) progress.line('Windows cannot send SIGTERM or pause a process, so those faults are left out');
   for (const [index, trial] of trials.entries()) {
     const startedMs = clock.monotonic();
-    let outcome = await runTrial(setup, reference, trial);
-    if (outcome.problem === 'changed') {
-      // A date, or a time to the minute, may have agreed in the first two runs by chance.
-      const { ignored } = reference.comparison;
-      reference = agreed(reference, await runReference(setup, true));
-      if (reportIgnored(ignored, reference, progress)) outcome = await runTrial(setup, reference, trial);
+    const outcome = await runTrial(setup, reference, trial);
+    let result = resultOf(outcome, reference.outputs, flags);
+    if (isFailed(result) && result.missing.length > 0 && result.unexpected.length > 0) {
+      const known = ignoredIn(reference);
+      reference = await confirmReference(setup, reference);
+      reportIgnored(known, reference, progress);
+      result = resultOf(outcome, reference.outputs, flags);
     }
-    const run = explain(setup, reference, outcome, clock.monotonic() - startedMs);
+    const run = { ...result, replay: replayOf(trial.id), durationMs: Math.round(clock.monotonic() - startedMs) };
     runs.push(run);
-    const remarks = [run.summary, ...run.notes].filter((text) => text !== '').join('; ');
     const [color, mark] = MARKS[run.status];
-    const number = `${index + 1}/${trials.length}`;
-    progress.line(`${progress.style(color, mark)} ${number} ${run.description}${remarks === '' ? '' : `: ${remarks}`}`);
-    if (run.status === 'failed' && flags.keepGoing !== true) return;
+    const text = [run.description, remarksOn(run)].filter(Boolean).join(': ');
+    progress.line(`${progress.style(color, mark)} ${index + 1}/${trials.length} ${text}`);
+    if ((isFailed(run) || run.status === 'pending') && flags.keepGoing !== true) break;
   }
-  if (runs.every(({ status }) => status === 'skipped')) throw new UntestableError('no fault could be injected');
+  const untried = plan(profile).filter(({ id }) => !runs.some(({ fault }) => fault === id)).length;
+  const advice = runs.length < trials.length && flags.replay === undefined ? ' (add --keep-going)' : '';
+  return [...gapsOf(setup, reference, runs), ...(untried > 0 ? [count(untried, 'other fault') + advice] : [])];
 }
 
-/** Returns whether the reference ignores more than the `known` parts. */
-function reportIgnored(known: readonly string[], { comparison }: Reference, progress: Output): boolean {
-  const parts = comparison.ignored.filter((part) => !known.includes(part));
+function ignoredIn({ outputs }: Reference): string[] {
+  return [...new Set(outputs.flatMap(({ ignored }) => ignored))];
+}
+
+function reportIgnored(known: readonly string[], reference: Reference, progress: Output): void {
+  const parts = ignoredIn(reference).filter((part) => !known.includes(part));
   if (parts.length > 0) progress.line(`Ignoring what differs between runs without faults: ${parts.join(', ')}`);
-  return parts.length > 0;
 }
 
-function describeReference({ records }: Reference): string {
-  const topics = Array.from(records, ([topic, { length }]) => `${count(length, 'record')} in ${topic}`);
-  return topics.length === 0 ? 'the check passes' : `the reference has ${topics.join(', ')}`;
+function unusedIgnores({ outputs }: Reference, { ignore = [] }: ChaosFlags): string[] {
+  const paths = [...valuesByPath(outputs.flatMap(({ items }) => items)).keys()];
+  return ignore.filter((part) => part.includes('.') && !paths.some((path) => isWithin(path, [part])));
+}
+
+function describeReference({ outputs }: Reference): string {
+  const parts = outputs.map(({ topic, items: { length } }) =>
+    topic === STATE ? count(length, 'row') : `${count(length, 'record')} in ${topic}`,
+  );
+  return parts.length === 0 ? 'the check passes' : `the reference has ${parts.join(', ')}`;
 }
 
 /** Any failure of `samsa chaos` itself also means that the application was not tested, and never that it has a bug. */
@@ -123,13 +164,16 @@ function errorOf(failure: unknown): Report['error'] {
 function print(report: Report, output: Output, errors: Output): void {
   const { runs, error } = report;
   output.json(report);
-  for (const run of runs.filter(({ status }) => status === 'failed')) {
+  const warnings = runs.filter(({ status }) => status === 'warning');
+  const firstOfKind = warnings.filter((run) => run === warnings.find(({ problem }) => problem === run.problem));
+  for (const run of [...firstOfKind, ...runs.filter(isFailed)]) {
     output.line();
-    output.line(output.style('bold', `${run.summary} (${run.description})`));
+    output.line(output.style('bold', `${isFailed(run) ? '' : 'Warning: '}${run.summary} (${run.description})`));
     for (const line of failureLines(run)) output.line(line);
   }
-  if (error === null) for (const line of ['', ...conclusion(runs)]) output.line(line);
-  else
-    for (const line of [...`samsa: ${error.message}`.split('\n'), ...section('It printed:', error.log)])
-      errors.line(line);
+  if (runs.length > 0) for (const line of conclusion(report)) output.line(line);
+  if (error === null) return;
+  for (const line of [...`samsa: ${error.message}`.split('\n'), ...section('The application printed:', error.log)]) {
+    errors.line(line);
+  }
 }

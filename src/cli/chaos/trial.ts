@@ -1,173 +1,241 @@
-/** Runs the application with one fault, lets it recover, and judges the result. */
-import { partitionName } from '../../../protocol/topic-partition.ts';
-import { INJECT, NOT_REACHED, restart } from './faults.ts';
-import { type Entry, offsetKey, type SkippedInput, type Trait } from './history.ts';
-import { type Setup, UntestableError } from './options.ts';
-import { isRefusal, type Trial } from './plan.ts';
-import {
-  compare,
-  type Difference,
-  describeRecord,
-  isEquivalent,
-  type Records,
-  readRecords,
-  staleRecords,
-} from './records.ts';
-import { changedFields, type Reference } from './reference.ts';
-import { endOf, Run } from './run.ts';
+/** Runs the application with one fault, supervises its recovery, and collects the evidence. */
+import { sleep } from '../../common/async/sleep.ts';
+import { roughly } from '../../common/config/units.ts';
+import { INJECT, NOT_REACHED } from './faults/faults.ts';
+import type { Trial } from './faults/plan.ts';
+import { hasDatabase, type Setup, UntestableError } from './options.ts';
+import { readOutputs, readTopics } from './outputs/read.ts';
+import type { Reference } from './reference/reference.ts';
+import { endOf } from './run/application.ts';
+import type { Entry } from './run/history.ts';
+import type { ProcessTree } from './run/process-tree.ts';
+import { type Ending, failureOf, Run } from './run/run.ts';
+import { accountFor } from './verdict/account.ts';
+import { judge } from './verdict/checkers.ts';
+import type { Evidence } from './verdict/evidence.ts';
 
-/** How often an application that crashes or stalls after the fault is restarted. */
-const MAX_RESTARTS = 3;
-/** Begins the note on an application that kept running, but stopped working. */
-export const STALLED = 'the application stalled';
-const NO_DIFFERENCE: Difference = { missing: [], unexpected: [], duplicates: [] };
+/** The wait before each restart, as a share of `--timeout`. The later ones let a lock or a lease expire. */
+const RESTART_BACKOFF = [0, 0, 0.1, 0.5];
+/** Like Kubernetes, Samsa restarts an application after three failed liveness probes. */
+const PROBE_FAILURES = 3;
+const PROBE_INTERVAL_MS = 1000;
 
-export type Problem = 'lost' | 'changed' | 'duplicated' | 'check-failed' | 'no-recovery';
-
-export interface Outcome extends Difference {
+export interface Outcome {
   readonly trial: Trial;
-  readonly status: 'passed' | 'failed' | 'skipped';
-  readonly problem: Problem | null;
+  /** Undefined if the fault could not be injected. The notes say why. */
+  readonly evidence: Evidence | undefined;
   readonly notes: readonly string[];
   readonly timeline: readonly Entry[];
-  readonly traits: ReadonlySet<Trait>;
-  /** See `Run.isKillTooLate`. */
-  readonly isInconclusive: boolean;
-  /** The last lines of the failed check, or of the application that did not recover. */
   readonly log: readonly string[];
+  readonly checkLog: readonly string[];
+  /** How long the application had made no progress when the run ended. */
+  readonly waitedMs: number;
 }
 
 export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<Outcome> {
-  return Run.of(setup, reference, async (run): Promise<Outcome> => {
+  return Run.of(setup, reference, reference.waves, async (run): Promise<Outcome> => {
     const { notes, history } = run;
-    await commitStartOffsets(run, reference);
     const obstacle = await INJECT[trial.fault](run, trial, reference);
-    const { timeline, traits } = history;
-    const isInconclusive = run.isKillTooLate;
-    const outcome = { trial, problem: null, notes, timeline, traits, isInconclusive, log: [], ...NO_DIFFERENCE };
-    if (isInconclusive) notes.push('all work was done before that commit');
+    const outcome = { trial, notes, timeline: history.timeline };
+    if (obstacle === undefined) return { ...outcome, ...(await new Recovery(run, reference).supervise()) };
     if (obstacle === NOT_REACHED) expectNormalEnd(run);
-    if (obstacle !== undefined) return { ...outcome, status: 'skipped', notes: [obstacle] };
-    if (!(await recover(run, reference)))
-      return { ...outcome, status: 'failed', problem: 'no-recovery', log: run.app.log };
-    const read = (): Promise<Records> => readRecords(run, reference.records.keys());
-    const difference = (records: Records): Difference => compare(reference.records, records, reference.comparison);
-    // An application may keep pending output elsewhere, as in an outbox table, and send it after committing.
-    const isIncomplete = async (): Promise<boolean> => difference(await read()).missing.length > 0;
-    if (await isIncomplete()) await run.process(undefined, run.idleMs);
-    await run.stop();
-    // After a pause, each instance may have its own outbox, and Samsa has stopped one of them early.
-    const isPause = trial.fault === 'pause';
-    const instances = isPause ? ([1, 2] as const) : ([1] as const);
-    if (isPause) for (const instance of instances) if (await isIncomplete()) await runUntilIdle(run, instance);
-    const { check, exactlyOnce = false } = setup.flags;
-    const log = check === undefined ? undefined : await failureOfCheck(run, check, instances);
-    const records = await read();
-    notes.push(...remarksOn(run, reference, records));
-    // An application may set a record aside when it cannot be written. Then it is neither lost nor in the output.
-    const isSetAside = isRefusal(trial) && otherTopics(run, reference).length > 0;
-    const found = difference(records);
-    if (isSetAside) return { ...outcome, ...found, status: 'passed' };
-    if (log !== undefined) return { ...outcome, status: 'failed', problem: 'check-failed', log };
-    const changed = changedFields(reference, found.unexpected);
-    if (changed.length > 0) notes.push(`they differ in ${changed.join(', ')}`);
-    const problem = problemOf(found, exactlyOnce);
-    return { ...outcome, ...found, problem, status: problem === null ? 'passed' : 'failed' };
+    return { ...outcome, evidence: undefined, notes: [obstacle], log: [], checkLog: [], waitedMs: 0 };
   });
-}
-
-/**
- * Gives each group that starts at the latest offset a committed offset there, as it has in production. Otherwise any
- * fault before its very first commit would skip the input, or what the application has written to its own retry topic.
- */
-async function commitStartOffsets({ broker }: Run, { goal, skippedInput, fetchedOffsets }: Reference): Promise<void> {
-  const { topics } = await broker.call<{ topics: string[] }>('GET', '/topics');
-  for (const [group, names] of goal) {
-    const isOfGroup = (input: SkippedInput): boolean =>
-      input.offset > 0 ? names.includes(partitionName(input)) : fetchedOffsets.has(offsetKey(group, input));
-    const offsets = skippedInput.filter((input) => topics.includes(input.topic) && isOfGroup(input));
-    if (offsets.length > 0)
-      await broker.call('POST', '/transactions', {
-        records: [],
-        offsets: offsets.map((each) => ({ group, ...each })),
-      });
-  }
-}
-
-/**
- * Resolves to the output of a check that fails. The application may only have been stopped too early, as before an
- * outbox was swept, so it runs once more until it is idle.
- */
-async function failureOfCheck(
-  run: Run,
-  check: string,
-  instances: readonly (1 | 2)[],
-): Promise<readonly string[] | undefined> {
-  const { exit, log } = await run.shell(check);
-  if (exit === 0) return undefined;
-  await run.act('the check fails');
-  for (const instance of instances) await runUntilIdle(run, instance);
-  if ((await run.shell(check)).exit !== 0) return log;
-  run.notes.push('the check passed only after another restart and more time; raise --settle');
-  return undefined;
-}
-
-async function runUntilIdle(run: Run, instance: 1 | 2): Promise<void> {
-  await run.act('restart');
-  await run.start(instance);
-  await run.process(undefined, run.idleMs);
-  await run.stop();
-}
-
-function otherTopics({ history }: Run, { writtenTopics }: Reference): string[] {
-  return [...history.writtenTopics].filter((topic) => !writtenTopics.has(topic));
-}
-
-/** What the comparison does not count as a failure, but a reader should know. */
-function remarksOn(run: Run, reference: Reference, records: Records): string[] {
-  const others = otherTopics(run, reference);
-  const [stale] = staleRecords(reference.records, records, reference.comparison);
-  return [
-    ...(others.length === 0 ? [] : [`it also wrote to ${others.join(', ')}, unlike the reference`]),
-    ...(stale === undefined ? [] : [`a duplicate replaced a newer value (${describeRecord(stale)})`]),
-  ];
 }
 
 /** Before the fault, a crash says nothing about recovery. */
 function expectNormalEnd({ app, history }: Run): void {
-  const hasCrashed = app.exit !== undefined && app.exit !== 0;
-  if (!hasCrashed && history.hasStarted) return;
-  const what = hasCrashed ? endOf(app) : 'did not start working';
+  if (!app.exit && history.hasStarted) return;
+  const what = app.exit ? endOf(app) : 'did not start working';
   const advice = app.exit === undefined ? '. On a busy machine, raise --timeout' : '';
   throw new UntestableError(`the application ${what} before any fault, unlike in the reference runs${advice}`, app.log);
 }
 
-/** Restarts the application whenever it crashes or stalls, as a supervisor would. Resolves to whether it finished. */
-async function recover(run: Run, { goal, profile }: Reference): Promise<boolean> {
-  const onlyProduces = profile.steps.every(({ step }) => step !== 'fetch');
-  for (let restarts = 0; ; restarts++) {
-    const ending = await run.process();
-    if (ending === 'timed out' && run.history.hasStarted) {
-      // Slowness is not proof of a bug.
-      throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.app.log);
+interface Observation {
+  readonly evidence: Evidence;
+  readonly stateFailure: ProcessTree | undefined;
+  readonly checkLog: readonly string[];
+  /** How long a silence must last before this counts as final. 0 if there is nothing to wait for. */
+  readonly waitMs: number;
+}
+
+/** Does for the application what a supervisor would: restarts it when it exits, or when its liveness probe fails. */
+class Recovery {
+  readonly #run: Run;
+  readonly #reference: Reference;
+  /** Stopping at a bad record is only a warning, so it does not get the long waits that an accusation needs. */
+  readonly #hasBadRecord: boolean;
+  #stall: string | undefined;
+  #log: readonly string[] | undefined;
+  #observedMs = Number.NEGATIVE_INFINITY;
+  #final: Observation | undefined;
+
+  constructor(run: Run, reference: Reference) {
+    this.#run = run;
+    this.#reference = reference;
+    this.#hasBadRecord = run.history.traits.has('bad-record');
+  }
+
+  async supervise(): Promise<Pick<Outcome, 'evidence' | 'log' | 'checkLog' | 'waitedMs'>> {
+    const run = this.#run;
+    const isUnfinished = !(await this.#restartUntilFinished());
+    const { evidence, stateFailure, checkLog, waitMs } = this.#final ?? (await this.#observe());
+    if (stateFailure !== undefined && !isUnfinished) {
+      throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.app.log);
     }
-    // An application that only produces may have nothing left to send. Its records decide.
-    if (ending === 'timed out' && onlyProduces) return true;
-    const isCleanEnd = ending === 'idle' || (ending === 'exited' && run.app.exit === 0);
-    if (ending === 'caught up' || (isCleanEnd && goal.size === 0)) return true;
-    const what = ending === 'exited' ? `the application ${endOf(run.app)}` : STALLED;
+    const result = { log: this.#log ?? run.app.log, checkLog, waitedMs: run.stalledMs };
+    // Some applications flush only when they shut down.
+    if (waitMs > 0 && !isUnfinished) await run.stop();
+    const outputs = new Map([...evidence.outputs, ...(await readTopics(run))]);
+    return { ...result, evidence: { ...evidence, outputs, isUnfinished, stall: this.#stall } };
+  }
+
+  /** Resolves to whether the application got through its input. */
+  async #restartUntilFinished(): Promise<boolean> {
+    const run = this.#run;
+    const { clock, signal, timeoutMs } = run.setup;
+    for (let restarts = 0; ; restarts++) {
+      const ending = await this.#letWork();
+      // Slowness is not proof of a bug.
+      if (ending === 'busy' && !this.#hasBadRecord) {
+        throw new UntestableError(
+          'the application was still busy when it ran out of time; raise --timeout',
+          run.app.log,
+        );
+      }
+      if (ending === 'done' || (ending === 'exited' && (await this.#hasCompleted()))) return true;
+      const isStalled = ending === 'stalled' || ending === 'busy';
+      const event = await this.#describe(ending);
+      await run.act(event);
+      const backoff = RESTART_BACKOFF[restarts];
+      // A stalled application is restarted once, so that its output can still be judged.
+      const givesUp =
+        backoff === undefined ||
+        (this.#hasBadRecord ? isStalled || backoff > 0 : isStalled && this.#stall !== undefined);
+      if (isStalled || givesUp) {
+        this.#stall ??= isStalled ? event : `${event} again after ${restarts} restarts`;
+        this.#log ??= run.app.log;
+      } else if (!run.notes.includes(event)) run.notes.push(event);
+      if (givesUp) return false;
+      await sleep(clock, backoff * timeoutMs, signal);
+      await run.restart();
+    }
+  }
+
+  async #describe(ending: Ending | 'unhealthy'): Promise<string> {
+    const run = this.#run;
+    if (ending === 'exited') return `the application ${endOf(run.app)}`;
+    if (ending === 'unhealthy') return 'its liveness probe failed';
+    const { current } = run.requests;
+    const left = current === undefined ? await run.backlog() : `request ${current} keeps failing`;
+    const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${roughly(run.stalledMs, 'ms')}`;
+    return `the application ${what} (${left ?? 'it does not fetch'})`;
+  }
+
+  /** Whether an exit was the end of the work. A service is restarted whatever its exit code. */
+  async #hasCompleted(): Promise<boolean> {
+    const run = this.#run;
+    if (run.app.exit !== 0 || !this.#reference.exits) return false;
     await run.stop();
-    const lag = await run.lag();
-    if (isCleanEnd && lag === undefined) return true;
-    const note = `${what}${lag === undefined || goal.size === 0 ? '' : `, and ${lag}`}`;
-    await run.act(note);
-    if (!run.notes.includes(note)) run.notes.push(note);
-    if (restarts === MAX_RESTARTS) return false;
-    await restart(run);
+    while (run.input.hasMore) await run.input.release();
+    return (await run.backlog()) === undefined;
+  }
+
+  async #letWork(): Promise<Ending | 'unhealthy'> {
+    const run = this.#run;
+    const isUnhealthy = livenessProbe(run, this.#reference);
+    let early: 'unhealthy' | 'stalled' | undefined;
+    const ending = await run.wait(async () => {
+      if (await this.#advance()) return true;
+      if (await isUnhealthy()) early = 'unhealthy';
+      else if (this.#hasBadRecord && run.isIdle && (await run.backlog()) !== undefined) early = 'stalled';
+      return early !== undefined;
+    });
+    const isOnlyOutputMissing = ending === 'stalled' && !run.input.hasMore && (await this.#hasNoBacklog());
+    return early ?? (isOnlyOutputMissing ? 'done' : ending);
+  }
+
+  /** Releases the rest of the input. Resolves to whether the run is over. */
+  async #advance(): Promise<boolean> {
+    const run = this.#run;
+    const { clock, settleMs } = run.setup;
+    if (run.input.hasMore) {
+      if (!run.isIdle && !(await run.hasTakenInput())) return false;
+      run.requests.awaitRecovery();
+      await run.input.release();
+      return false;
+    }
+    // An application that finds its own input may have nothing left to send after a restart.
+    const hasStarted = run.isReady || (!run.input.isVisible && run.stalledMs >= 2 * this.#reference.startupMs);
+    const quietMs = this.#reference.exits ? run.idleMs : settleMs;
+    const isDue = clock.monotonic() - this.#observedMs >= settleMs;
+    if (!hasStarted || !isDue || run.quietMs < quietMs || run.requests.current !== undefined) return false;
+    const isDrained = await this.#hasNoBacklog();
+    if (!isDrained && !run.isIdle) return false;
+    const observation = await this.#observe();
+    this.#observedMs = clock.monotonic();
+    // A failed commit need not be repeated. Complete output, or a later commit, shows that the consumer is alive.
+    const isAlive = this.#reference.outputs.length > 0 || run.history.commits > run.commitsAtRelease;
+    const isOver = isDrained
+      ? run.stalledMs >= observation.waitMs
+      : observation.waitMs === 0 && isAlive && !run.unfetched;
+    if (isOver) this.#final = observation;
+    return isOver;
+  }
+
+  async #hasNoBacklog(): Promise<boolean> {
+    return this.#run.requests.current === undefined && (await this.#run.backlog()) === undefined;
+  }
+
+  async #observe(): Promise<Observation> {
+    const run = this.#run;
+    const { flags } = run.setup;
+    const { readTopics, writtenTopics, traits, crash } = run.history;
+    const checked = flags.check === undefined ? undefined : await run.shell(flags.check);
+    const { outputs, stateFailure } = await readOutputs(run);
+    const evidence: Evidence = {
+      outputs,
+      readTopics,
+      writtenTopics,
+      requests: run.requests.outcomes,
+      mayStillSend: !run.input.isVisible && run.app.exit === undefined,
+      isUnfinished: false,
+      stall: undefined,
+      isCheckPassed: checked && checked.exit === 0,
+      traits: new Set([...traits, ...this.#reference.traits]),
+      crash,
+    };
+    const waitMs = stateFailure === undefined ? this.#waitFor(evidence) : run.timeoutMs;
+    return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], waitMs };
+  }
+
+  #waitFor(evidence: Evidence): number {
+    const { idleMs, timeoutMs, setup } = this.#run;
+    const accounts = accountFor(this.#reference.outputs, evidence);
+    const problems = judge(accounts, evidence, {}, '').map(({ problem }) => problem);
+    const isIncomplete = accounts.some(({ missing }) => missing.length > 0) || problems.includes('check-failed');
+    if (isIncomplete && !problems.includes('reordered')) {
+      // Missing output can still come from a table, or from an instance that has kept it and is backing off.
+      const mayBeKept = hasDatabase(setup.flags) || evidence.mayStillSend || evidence.crash === undefined;
+      return mayBeKept ? timeoutMs : idleMs;
+    }
+    const mayImprove = problems.some((problem) => problem !== null && problem !== 'duplicated');
+    return mayImprove || accounts.some(({ doubt }) => doubt) ? idleMs : 0;
   }
 }
 
-function problemOf(found: Difference, exactlyOnce: boolean): Problem | null {
-  if (!isEquivalent(found)) return found.unexpected.length > 0 ? 'changed' : 'lost';
-  return exactlyOnce && found.duplicates.length > 0 ? 'duplicated' : null;
+/** Returns a function that resolves to whether `--liveness` keeps failing. It probes only while there is no progress. */
+function livenessProbe(run: Run, { startupMs }: Reference): () => Promise<boolean> {
+  const { clock, flags } = run.setup;
+  let [failures, probedMs] = [0, 0];
+  return async () => {
+    const nowMs = clock.monotonic();
+    const isStarting = !run.history.hasStarted && nowMs - run.app.startedMs < 2 * startupMs + run.idleMs;
+    if (run.stalledMs < PROBE_INTERVAL_MS) failures = 0;
+    else if (flags.liveness !== undefined && !isStarting && nowMs - probedMs >= PROBE_INTERVAL_MS) {
+      failures = (await run.shell(flags.liveness, run.idleMs)).exit === 0 ? 0 : failures + 1;
+      probedMs = clock.monotonic();
+    }
+    return failures >= PROBE_FAILURES;
+  };
 }

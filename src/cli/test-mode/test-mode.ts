@@ -6,7 +6,7 @@ import { ConfigError } from '../../common/config/config-error.ts';
 import { createPinoLogger } from '../../common/platform/logging/pino-logger.ts';
 import { watchParent } from '../../common/platform/parent-process.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
-import { launchBroker } from '../../embedded/launch-broker.ts';
+import { launchBroker, type StartBrokerOptions } from '../../embedded/launch-broker.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
 import type { StartOptions } from '../start.ts';
@@ -15,7 +15,8 @@ import { controlRoutes, describe, type Target } from './control-routes.ts';
 import { ControlServer } from './control-server.ts';
 
 export interface TestModeOptions
-  extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'init' | 'env' | 'signals' | 'port' | 'httpPort'> {
+  extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'env' | 'signals' | 'port' | 'httpPort'> {
+  readonly init?: StartBrokerOptions['init'];
   /** If set, a cluster with this many brokers is started instead of a single broker. */
   readonly brokers?: number | undefined;
   readonly storage?: 'memory' | 'temporary' | undefined;

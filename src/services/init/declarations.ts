@@ -96,7 +96,8 @@ const validate = new Ajv({
   code: { optimize: false },
 }).compile<InitState>(initSchema);
 
-function validated(source: Source): InitState {
+/** Checks the content against the JSON Schema. */
+export function validated(source: Source): InitState {
   const { content } = source;
   if (validate(content)) return content;
   const { instancePath, keyword, params } = validate.errors!.at(-1)!;

@@ -68,10 +68,12 @@ if (behaviour === 'retries') await consumer.subscribe({ topic: 'retries' });
 if (process.argv.includes('idle-commit')) {
   const admin = kafka.admin();
   const [{ partitions }] = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] });
-  if (partitions[0].offset === '-1') {
+  if (partitions[0].offset <= 0) {
     await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '0' }] });
   }
 }
+if (process.argv.includes('batch') && (await kafka.admin().fetchTopicOffsets('orders'))[0].high === '0')
+  process.exit(0);
 await consumer.run({
   autoCommit: false,
   eachMessage: async ({ topic, partition, message: { key, offset } }) => {

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { chaos } from '../../../src/cli/chaos/chaos.ts';
-import { Descendants } from '../../../src/cli/chaos/descendants.ts';
-import { INJECT } from '../../../src/cli/chaos/faults.ts';
+import { INJECT } from '../../../src/cli/chaos/faults/faults.ts';
+import { trialOf } from '../../../src/cli/chaos/faults/plan.ts';
 import type { ChaosFlags, Setup } from '../../../src/cli/chaos/options.ts';
-import { trialOf } from '../../../src/cli/chaos/plan.ts';
-import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/cli/chaos/process-tree.ts';
-import type { Reference } from '../../../src/cli/chaos/reference.ts';
-import { Run } from '../../../src/cli/chaos/run.ts';
+import { establishReference } from '../../../src/cli/chaos/reference/reference.ts';
+import { Descendants } from '../../../src/cli/chaos/run/descendants.ts';
+import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/cli/chaos/run/process-tree.ts';
+import { Run } from '../../../src/cli/chaos/run/run.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
@@ -20,8 +20,11 @@ const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
 const home = mkdtempSync(join(tmpdir(), 'samsa chaos '));
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 const init = join(home, 'orders.json');
-writeFileSync(init, JSON.stringify({ topics: [{ name: 'orders', records: [{ key: 'first' }, { key: 'last' }] }] }));
+const ORDERS = { topics: [{ name: 'orders', records: [{ key: 'first' }, { key: 'last' }] }] };
+writeFileSync(init, JSON.stringify(ORDERS));
 const DATABASE = join(home, 'database');
+
+const LONG = { tags: ['long'] };
 
 const application = (...args: string[]) => [process.execPath, join(import.meta.dirname, 'application.mjs'), ...args];
 const script = (code: string) => [process.execPath, '-e', code];
@@ -31,7 +34,7 @@ async function run(command: string[], flags: ChaosFlags = {}, signals = new Even
   const printed = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof printed) => ({ write: (text: unknown) => (printed[name] += String(text)) });
   const host = { env: { ...process.env, DATABASE }, stdout: stream('stdout'), stderr: stream('stderr'), signals };
-  const code = await chaos(command, { init, settle: NEVER_MS, timeout: NEVER_MS, ...flags }, host);
+  const code = await chaos(command, { init, settle: NEVER_MS, timeout: NEVER_MS, outage: NEVER_MS, ...flags }, host);
   return { code, ...printed };
 }
 
@@ -50,15 +53,15 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(xml).not.toContain('<tea>');
 });
 
-test("a topic counts as Kafka Streams' state only if it is named after the group and a store", async () => {
+test("a topic counts as Kafka Streams' state only if it is named after the group and a store", LONG, async () => {
   const own = await run(application('commits-first', 'to=billing-changelog'));
   expect(own).toMatchObject({ code: 1, stdout: expect.stringContaining('Missing:\n  billing-changelog: first') });
   const state = await run(application('commits-first', 'to=billing-totals-changelog'));
   expect(state).toMatchObject({ code: 2, stderr: expect.stringContaining('there is nothing to compare') });
-  expect(state.stderr).toContain('correct the input in --init');
+  expect(state.stderr).toContain('correct the input');
 });
 
-test('a duplicate is reported, and fails only with --exactly-once', async () => {
+test('a duplicate is reported, and fails only with --exactly-once', LONG, async () => {
   const flags = { replay: 'kill:before-commit:1', runs: 1, json: true };
   const duplicates = [{ topic: 'invoices', key: 'first' }];
   const tolerant = await run(application('correct'), flags);
@@ -71,9 +74,8 @@ test('a duplicate is reported, and fails only with --exactly-once', async () => 
 });
 
 const only = (replay: string): ChaosFlags => ({ replay: `${replay}:1`, runs: 1 });
-const LONG = { tags: ['long'] };
 
-test('a swallowed send error is found, and an application that exits on it passes', async () => {
+test('a swallowed send error is found, and an application that exits on it passes', LONG, async () => {
   const flags = only('refuse-writes:before-produce');
   const { code, stdout } = await run(application('swallows'), flags);
   expect(code).toBe(1);
@@ -120,14 +122,14 @@ test('a handler that is silent for longer than the idle time needs no --settle',
   expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('is applied: 1 record duplicated\n') });
 });
 
-test('fields that vary between runs are ignored and named, but a whole value is not', async () => {
+test('fields that vary between runs are ignored and named, but a whole value is not', LONG, async () => {
   expect(await run(application('varies'), only('kill:before-produce'))).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('without faults: value.pid, headers.trace\n'),
+    stderr: expect.stringContaining('without faults: headers.trace, value.pid\n'),
   });
   const { code, stderr } = await run(application('varies-wholly'));
   expect(code).toBe(2);
-  expect(stderr).toMatch(/two runs without faults wrote different records.*--ignore value\n/s);
+  expect(stderr).toMatch(/two runs without faults wrote different records.*ignore: \[value]/s);
 });
 
 const countsRuns = (): ChaosFlags => {
@@ -154,13 +156,15 @@ test('the fields of Avro records are compared and ignored one by one', LONG, asy
   expect(code).toBe(0);
 });
 
-test('a pass says so if no kill came between a commit and its work', LONG, async () => {
-  const before = shellLine(script("fs.writeFileSync(process.env.DATABASE, '')"));
-  const check = shellLine(script("assert.match(fs.readFileSync(process.env.DATABASE, 'utf8'), /first last/)"));
-  const conclusionOf = async (nth: number) =>
-    (await run(application('appends'), { before, check, replay: `kill:after-commit:${nth}`, runs: 1 })).stdout;
-  expect(await conclusionOf(1)).toBe('\n1 run passed.\n');
-  expect(await conclusionOf(2)).toContain('Not tested: whether offsets are committed too early');
+test('a job that exits at the end of its input gets all of it before it starts', LONG, async () => {
+  const result = await run(application('correct', 'batch'), only('kill:before-commit'));
+  expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('the reference has 2 records') });
+});
+
+test('state that is left over from the previous run is not a pass', LONG, async () => {
+  const { code, stderr } = await run(application('correct'), { state: 'echo tea' });
+  expect(code).toBe(2);
+  expect(stderr).toMatch(/prints the same before and after the input.*\nbefore: /s);
 });
 
 test('the command finds a database write that is not idempotent, with --before and --check', { tags: ['long'] }, () => {
@@ -178,8 +182,11 @@ test('the command finds a database write that is not idempotent, with --before a
 });
 
 const setupOf = (command: string[], clock = new SystemClock(), signal = new AbortController().signal): Setup => ({
-  command,
-  flags: { init },
+  commands: [command],
+  flags: {},
+  init: ORDERS,
+  directory: home,
+  outageMs: NEVER_MS,
   env: process.env,
   clock,
   signal,
@@ -188,23 +195,33 @@ const setupOf = (command: string[], clock = new SystemClock(), signal = new Abor
   onOutput: () => {},
 });
 
+/** The whole input is there at the start. */
+const AS_BATCH = {
+  init: ORDERS,
+  subscriptions: [],
+  partitions: ['orders-0'],
+  groups: ['billing'],
+  isBatch: true,
+  startupMs: 0,
+  longestSilenceMs: 0,
+};
+
 test('an application that keeps running has finished once its offsets are committed, however slow the check is', () =>
-  Run.of(setupOf(application('stays')), undefined, async (run) => {
+  Run.of(setupOf(application('stays')), AS_BATCH, [], async (run) => {
     await run.start();
-    expect(await run.process(undefined, 0)).toBe('caught up');
+    expect(await run.wait(() => run.isDrained(0))).toBe('done');
     expect([...run.history.offsets]).toEqual([['billing orders-0', 2]]);
-    expect(await run.lag(0)).toBeUndefined();
+    expect(await run.backlog(0)).toBeUndefined();
   }));
 
-test('an application is killed the moment its fault fires, and not at the next poll', async () => {
+test('an application is killed the moment its fault fires, and not at the next poll', LONG, async () => {
+  const reference = await establishReference(setupOf(application('correct')));
   const clock = new SystemClock();
   clock.after = () => ({ cancel: () => {} });
   const interruption = new AbortController();
   const { signal } = interruption;
-  const steps = [{ step: 'commit', api: 'OffsetCommit', topic: undefined, count: 1 }] as const;
-  const trial = trialOf({ steps, signals: false, group: true, commits: true }, 'kill:before-commit:1');
-  await Run.of(setupOf(application('correct'), clock, signal), undefined, async (run) => {
-    const injected = INJECT.kill(run, trial, { traits: new Set() } as Pick<Reference, 'traits'> as Reference);
+  await Run.of(setupOf(application('correct'), clock, signal), AS_BATCH, [], async (run) => {
+    const injected = INJECT.kill(run, trialOf(reference.profile, 'kill:before-commit:1'), reference);
     await vi.waitFor(() => expect(run.app.exit).toBeDefined(), POLL_TIMEOUT_MS);
     await run.refresh();
     expect([...run.history.writtenTopics, ...run.history.offsets]).toEqual(['invoices']);
@@ -223,8 +240,16 @@ test.each<[string, string[], ChaosFlags, RegExp]>([
     /exited with code 3 without any fault.*no config/s,
   ],
   ['never connects', script('0'), {}, /did not connect to 127\.0\.0\.1:\d+.*--port/],
+  ['connects elsewhere', script('console.log("localhost:9092 is down")'), {}, /\nport: 9092\n/],
+  [
+    'runs in a container',
+    ['docker', 'run', '--name', 'shop', 'shop'],
+    {},
+    /\nsignal: docker kill -s \$CHAOS_SIGNAL shop\n/,
+  ],
+  ['runs under Gradle', ['./gradlew', 'bootRun'], {}, /\nsignal: pkill /],
   ['does not exist', [join(home, 'missing')], {}, /no such program|exited with code (1|9009) /],
-  ['has an invalid init file', script('0'), { init: join(home, 'missing.yaml') }, /did not start.*missing\.yaml/],
+  ['has an invalid init file', script('0'), { init: join(home, 'missing.yaml') }, /cannot read.*missing\.yaml/],
   ['has a failing --before', script('0'), { before: failing }, /--before exited with code 3/],
   [
     'fails its check without a fault',
@@ -260,8 +285,7 @@ test.each(['parent', 'detaching-parent'])('an interruption stops the child of a 
 });
 
 describe.runIf(HAS_SIGNALS)('a process tree', () => {
-  const start = (command: string[], clock?: SystemClock) =>
-    ProcessTree.start(command, process.env, setupOf(command, clock));
+  const start = (command: string[], clock?: SystemClock) => ProcessTree.start(command, setupOf(command, clock));
 
   test("does not include a process that has been given the root's ID", async () => {
     const other = spawn(process.execPath, ['-e', 'process.stdin.resume()'], { detached: true });
@@ -299,6 +323,17 @@ describe.runIf(HAS_SIGNALS)('a process tree', () => {
     // Nothing can end the daemon, so there is no need to wait for it.
     clock.after = (_, callback) => new SystemClock().after(0, callback);
     await expect(tree.kill()).rejects.toThrow('survived SIGKILL');
+  });
+
+  test('leaves its signals to --signal', async () => {
+    const { port, child } = await listenForChild();
+    const command = `echo $$ > pid; exec ${shellLine(application('child', port))}`;
+    const signalCommand = 'echo $CHAOS_SIGNAL >> signals; kill -$CHAOS_SIGNAL $(cat pid)';
+    const tree = await ProcessTree.start(command, { ...setupOf([]), signalCommand });
+    await child;
+    tree.signal('SIGSTOP');
+    await tree.kill();
+    expect(readFileSync(join(home, 'signals'), 'utf8')).toMatch(/^STOP\nKILL\n/);
   });
 
   test('is killed if samsa is', async () => {

@@ -1,17 +1,26 @@
 import { expect, test } from 'vitest';
-import { checkTrialId, type Profile, plan, replay, trialOf } from '../../../src/cli/chaos/plan.ts';
+import { checkTrialId, type Profile, plan, replay, trialOf } from '../../../src/cli/chaos/faults/plan.ts';
 
 const fetch = { step: 'fetch', api: 'Fetch', topic: 'in', count: 1 } as const;
 const produce = { step: 'produce', api: 'Produce', topic: 'out', count: 10 } as const;
 const commit = { step: 'commit', api: 'OffsetCommit', topic: undefined, count: 4 } as const;
-const pipeline: Profile = { steps: [fetch, produce, commit], signals: true, group: true, commits: true };
+const pipeline: Profile = {
+  steps: [fetch, produce, commit],
+  signals: true,
+  group: true,
+  commits: true,
+  records: true,
+  requests: false,
+  proxy: false,
+};
 const idsOf = (profile: Profile, runs?: number): string[] => plan(profile, runs).map(({ id }) => id);
 
 test('a plan has only the moments that the application has', () => {
   expect(idsOf(pipeline).join()).not.toContain('transaction');
-  const producer = idsOf({ ...pipeline, steps: [produce], group: false, commits: false });
+  const producer = idsOf({ ...pipeline, steps: [produce], group: false, commits: false, records: false });
   expect(producer).toContain('lose-response:after-produce:1');
-  expect(producer.join()).not.toMatch(/fetch|commit|rebalance|pause|hold/);
+  expect(producer.join()).not.toMatch(/fetch|commit|rebalance|pause|malformed|tombstone|dependency/);
+  expect(idsOf({ ...pipeline, proxy: true })).toContain('dependency-down:mid-input:1');
 });
 
 test('a platform without signals gets no SIGTERM and no pause', () => {

@@ -21,6 +21,8 @@ interface Process {
 export class Descendants {
   /** Whether the root's ID still names its group and session. Once they are empty, any new process can get that ID. */
   ownsRootId = true;
+  /** The processes that `groups` found last. */
+  pids: readonly number[] = [];
   readonly #root: number;
   /** A descendant is remembered, because nothing else links it to the root once its parent has exited. */
   #known = new Set<string>();
@@ -47,6 +49,7 @@ export class Descendants {
         if (other.parent === pid || other.group === group || isInSession) members.add(other);
       }
     }
+    this.pids = Array.from(members, ({ pid }) => pid);
     this.#known = new Set(Array.from(members, ({ identity }) => identity));
     return [...new Set([...members].filter(({ isAlive }) => isAlive).map(({ group }) => group))].reverse();
   }
@@ -83,8 +86,26 @@ function fromPs(): Process[] | undefined {
   });
 }
 
+/** The TCP ports on which the processes listen, and those to which they are connected. Only Linux reports them. */
+export function portsOf(pids: readonly number[]): { listening: number[]; connected: number[] } {
+  const descriptors = pids.flatMap((pid) =>
+    (orUndefined(() => readdirSync(`/proc/${pid}/fd`)) ?? []).map((fd) =>
+      orUndefined(() => readlinkSync(`/proc/${pid}/fd/${fd}`)),
+    ),
+  );
+  const sockets = ['tcp', 'tcp6']
+    .flatMap((name) => orUndefined(() => readFileSync(`/proc/net/${name}`, 'latin1'))?.split('\n') ?? [])
+    .map((line) => line.trim().split(/ +/))
+    .filter((columns) => descriptors.includes(`socket:[${columns[9]}]`))
+    .map(([, local = '', remote = '']) => [local, remote].map((address) => Number.parseInt(address.slice(-4), 16)));
+  return {
+    listening: sockets.flatMap(([local = 0, remote]) => (remote === 0 ? local : [])),
+    connected: sockets.flatMap(([, remote]) => remote || []),
+  };
+}
+
 /** A process can end, or be hidden from this user. */
-function orUndefined(read: () => string): string | undefined {
+function orUndefined<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

@@ -1,9 +1,10 @@
 /** Chooses the faults to try, from the requests that the application sent in the reference runs. */
-import type { Step, StepCount } from './history.ts';
-import { UntestableError } from './options.ts';
+
+import { UntestableError } from '../options.ts';
+import type { Step, StepCount } from '../run/history.ts';
 
 interface Moment {
-  /** The request that marks the moment. The application must have taken one of these steps; the first one is used. */
+  /** The request that marks the moment, if any: the first of these steps that the application takes. */
   readonly steps: readonly Step[];
   /** Whether the broker has applied that request. */
   readonly isAfter: boolean;
@@ -20,13 +21,15 @@ export const MOMENTS = {
   'in-transaction': { steps: ['transaction'], isAfter: false, text: 'inside transaction #' },
   'after-transaction': { steps: ['transaction'], isAfter: true, text: 'after transaction # has ended' },
   'mid-batch': { steps: ['produce', 'fetch'], isAfter: false, text: 'while it processes batch #' },
+  'at-start': { steps: [], isAfter: false, text: 'when it starts' },
+  'mid-input': { steps: [], isAfter: false, text: 'in the middle of its input' },
 } as const satisfies Record<string, Moment>;
 
-/** `signals` marks the faults that Windows lacks, and `group` those that need a consumer group. */
+/** Each fault needs some properties of the `Profile`. */
 const FAULTS = {
   kill: { text: 'kill it', needs: [] },
   terminate: { text: 'stop it with SIGTERM', needs: ['signals'] },
-  'hold-output': { text: 'hold its output and kill it, starting', needs: ['commits'] },
+  'hold-output': { text: 'hold its output and kill it, starting', needs: [] },
   'refuse-writes': { text: 'refuse its writes, starting', needs: [] },
   'refuse-once': { text: 'refuse one write', needs: [] },
   'lose-response': { text: 'lose the response', needs: [] },
@@ -34,6 +37,12 @@ const FAULTS = {
   'kill-in-rebalance': { text: 'kill it during a rebalance that begins', needs: ['group'] },
   pause: { text: 'pause it until a second instance has taken over,', needs: ['signals', 'group'] },
   'move-leader': { text: 'move the leader', needs: [] },
+  'broker-down': { text: 'take the broker down', needs: [] },
+  'broker-late': { text: 'keep the broker down', needs: [] },
+  'dependency-down': { text: 'take its dependency down', needs: ['proxy'] },
+  'hold-dependency': { text: 'stall its dependency and kill it', needs: ['proxy'] },
+  malformed: { text: 'send a malformed record', needs: ['records'] },
+  tombstone: { text: 'send a tombstone', needs: ['records'] },
 } as const;
 
 export type FaultName = keyof typeof FAULTS;
@@ -44,6 +53,8 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['kill', 'after-commit'],
   ['kill', 'before-commit'],
   ['hold-output', 'before-produce'],
+  ['hold-dependency', 'mid-input'],
+  ['dependency-down', 'mid-input'],
   ['refuse-writes', 'before-produce'],
   ['refuse-once', 'before-produce'],
   ['terminate', 'before-produce'],
@@ -62,14 +73,23 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['kill-in-rebalance', 'mid-batch'],
   ['pause', 'before-commit'],
   ['pause', 'in-transaction'],
+  ['malformed', 'mid-input'],
+  ['tombstone', 'mid-input'],
+  ['broker-late', 'at-start'],
+  ['broker-down', 'mid-batch'],
 ];
 
 /** What the application does, and what the platform can do to it. */
 export interface Profile {
   readonly steps: readonly StepCount[];
+  /** False on Windows. */
   readonly signals: boolean;
   readonly group: boolean;
   readonly commits: boolean;
+  /** Whether its input includes records, and driven requests. */
+  readonly records: boolean;
+  readonly requests: boolean;
+  readonly proxy: boolean;
 }
 
 /** One fault at one moment. */
@@ -90,7 +110,7 @@ export interface Trial {
  */
 export function plan(profile: Profile, runs?: number): Trial[] {
   const first = firstRound(profile);
-  const countOf = ({ targets }: Trial): number => Math.max(...targets.map(({ count }) => count));
+  const countOf = ({ targets }: Trial): number => Math.max(1, ...targets.map(({ count }) => count));
   const middle = first.filter((trial) => trial.fault === 'kill' && countOf(trial) > 1);
   const trials = [...first, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
   for (let round = 1; first.length > 0 && trials.length < (runs ?? 0); round++) {
@@ -101,8 +121,11 @@ export function plan(profile: Profile, runs?: number): Trial[] {
   return trials.slice(0, runs);
 }
 
-export function isRefusal({ fault }: Trial): boolean {
-  return fault === 'refuse-writes' || fault === 'refuse-once';
+/** Throws if an `--accept` flag names a fault that does not exist. */
+export function checkAccepted(accepted: string): void {
+  const [, fault] = accepted.split(':');
+  if (fault === undefined || Object.hasOwn(FAULTS, fault)) return;
+  throw new UntestableError(`--accept ${accepted} is invalid. The faults are ${Object.keys(FAULTS).join(', ')}`);
 }
 
 /** Throws if `id` is not the ID of a trial, whatever the application. */
@@ -131,7 +154,7 @@ function firstRound(profile: Profile): Trial[] {
   return KINDS.flatMap(([fault, moment]) => {
     const steps: readonly Step[] = MOMENTS[moment].steps;
     const step = steps.find((each) => profile.steps.some((taken) => taken.step === each));
-    if (step === undefined || !FAULTS[fault].needs.every((need) => profile[need])) return [];
+    if ((step === undefined && steps.length > 0) || !FAULTS[fault].needs.every((need) => profile[need])) return [];
     return [at({ fault, moment, targets: profile.steps.filter((taken) => taken.step === step) }, 1)];
   });
 }

@@ -3,9 +3,10 @@ import { EventEmitter, once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { KafkaError } from '../../../protocol/errors.ts';
-import { runTestMode } from '../test-mode/test-mode.ts';
-import { type ChaosFlags, UntestableError } from './options.ts';
+import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { InitState } from '../../../services/init/init-state.ts';
+import { runTestMode, type TestModeOptions } from '../../test-mode/test-mode.ts';
+import { UntestableError } from '../options.ts';
 
 /** Test mode ends an idle fetch after 50 ms. Most of a run is idle, so that would multiply its CPU time. */
 const DEFAULTS = ['samsa.fetch.max.wait.ms=250'];
@@ -23,7 +24,10 @@ export class TestBroker {
   readonly #agent = new Agent({ keepAlive: true });
   readonly #stop: () => Promise<unknown>;
 
-  static async start({ init, port, set = [], brokers }: ChaosFlags): Promise<TestBroker> {
+  static async start(
+    { port, set = [], brokers }: Pick<TestModeOptions, 'port' | 'set' | 'brokers'>,
+    init: InitState,
+  ): Promise<TestBroker> {
     const [stdout, stderr] = [new PassThrough(), new PassThrough()];
     const signals = Object.assign(new EventEmitter(), { exit: () => {} });
     const exited = runTestMode({
@@ -76,4 +80,12 @@ export class TestBroker {
 /** A template tag that percent-encodes the names in a path. */
 export function route(parts: TemplateStringsArray, ...names: (string | number)[]): string {
   return String.raw({ raw: parts }, ...names.map(encodeURIComponent));
+}
+
+/** Returns a handler that returns the given errors, and rethrows all others. */
+export function tolerate(...errors: readonly ErrorName[]): (failure: unknown) => KafkaError {
+  return (failure) => {
+    if (failure instanceof KafkaError && errors.includes(failure.error)) return failure;
+    throw failure;
+  };
 }

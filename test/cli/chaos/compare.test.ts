@@ -1,27 +1,10 @@
 import { expect, test } from 'vitest';
-import {
-  compare,
-  describeRecord,
-  type OutputRecord,
-  staleRecords,
-  varyingParts,
-} from '../../../src/cli/chaos/records.ts';
+import { compare, type Expected, reorderings, varyingParts } from '../../../src/cli/chaos/outputs/compare.ts';
+import { describeItem, type Item, rowsOf } from '../../../src/cli/chaos/outputs/item.ts';
+import { expecting, record } from './items.ts';
 
-const record = (key: string | null, value: string | object, headers = {}): OutputRecord => ({
-  topic: 't',
-  key,
-  value: typeof value === 'string' ? value : JSON.stringify(value),
-  headers,
-});
-
-function difference(
-  expected: OutputRecord[],
-  actual: OutputRecord[],
-  { ignored = [] as string[], isTable = false } = {},
-) {
-  const tables = new Set(isTable ? ['t'] : []);
-  return compare(new Map([['t', expected]]), new Map([['t', actual]]), { ignored, tables });
-}
+const difference = (expected: Item[], actual: Item[], options: Partial<Expected> = {}) =>
+  compare(expecting(expected, options), actual);
 
 const NONE = { missing: [], unexpected: [], duplicates: [] };
 const [a, b, c] = [record('a', '1'), record('b', '1'), record('c', '1')];
@@ -54,11 +37,39 @@ test('a table may have other intermediate values, but not another final value', 
   expect(difference(counts('3'), counts('3', '4'), { isTable: true })).toMatchObject({ unexpected: counts('4') });
 });
 
-test('a duplicate is stale only if it ends a table with an earlier value', () => {
-  const counts = (values: string) => new Map([['t', [...values].map((value) => record('tea', value))]]);
-  const stale = (values: string) => staleRecords(counts('123'), counts(values), { ignored: [], tables: new Set('t') });
-  expect(stale('1231')).toEqual([record('tea', '1')]);
-  for (const values of ['123', '12123', '1233', '132']) expect(stale(values)).toEqual([]);
+test.each([
+  ['123', true, []],
+  ['12123', true, []],
+  ['1233', true, []],
+  ['1231', false, []],
+  ['132', false, [{ isStale: false }]],
+  ['213', true, [{ isStale: false }]],
+  ['1231', true, [{ isStale: true }]],
+  ['132', true, [{ isStale: true }]],
+])('the order %s of one key (table: %s) has the reorderings %j', (order, isTable, found) => {
+  const counts = (values: string) => [...values].map((value) => record('tea', value));
+  expect(reorderings(expecting(counts('123'), { isTable }), counts(order))).toMatchObject(found);
+});
+
+test('IDs from a sequence may shift, unless nothing else tells the rows apart', () => {
+  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n3|jam'))).toEqual(NONE);
+  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n2|tea\n3|jam')).duplicates).toEqual(rowsOf('1|tea'));
+  expect(difference(rowsOf('1|tea\n2|tea'), rowsOf('1|tea\n1|tea')).missing).toEqual(rowsOf('2|tea'));
+  expect(difference(rowsOf('tea|1\njam|2'), rowsOf('tea|2\njam|2')).missing).toEqual(rowsOf('tea|1'));
+});
+
+test('large numbers are not rounded', () => {
+  const [first, second] = [record('a', '{"n":9007199254740992}'), record('a', '{"n":9007199254740993}')];
+  expect(difference([first], [second]).missing).toEqual([first]);
+});
+
+test.each([
+  [' id | item\r\n----+-----\r\n 1 | tea\r\n(1 row)\r\n', ['id | item', '1 | tea']],
+  ['[{"id":1},\n{"id":2}]', ['{"id":1}', '{"id":2}']],
+  ['{"id":1}\n{"id":2}', ['{"id":1}', '{"id":2}']],
+  ['{"page":{"orders":[{"id":1}]},"total":1}', ['{"id":1}', '{"total":1}']],
+])('the state %j has the rows %j', (text, rows) => {
+  expect(rowsOf(text).map(({ value }) => value)).toEqual(rows);
 });
 
 test('records without keys are never compared as a table', () => {
@@ -68,16 +79,16 @@ test('records without keys are never compared as a table', () => {
 
 test('the parts that vary between two runs are named as --ignore takes them', () => {
   const run = (at: number) => [1, 2].map((id) => record(`${id}`, { id, meta: { at } }, { trace: `${at}`, v: '1' }));
-  expect(varyingParts(run(1), run(2).reverse())).toEqual(['value.meta.at', 'headers.trace']);
+  expect(varyingParts(run(1), run(2).reverse(), [])).toEqual(['headers.trace', 'value.meta.at']);
 });
 
 test('headers are shown if nothing else differs', () => {
   const [first, second] = [record('a', '1', { id: '1' }), record('a', '1', { id: '2' })];
-  expect(describeRecord(first, [second])).toBe('t: a = 1 with headers {"id":"1"}');
-  expect(describeRecord(first, [b])).toBe('t: a = 1');
+  expect(describeItem(first, [second])).toBe('t: a = 1 with headers {"id":"1"}');
+  expect(describeItem(first, [b])).toBe('t: a = 1');
 });
 
 test('a field varies if its values go to other keys', () => {
   const run = (declined: string) => ['a', 'b'].map((id) => record(id, { id, isPaid: id !== declined }));
-  expect(varyingParts(run('a'), run('b'))).toEqual(['value.isPaid']);
+  expect(varyingParts(run('a'), run('b'), [])).toEqual(['value.isPaid']);
 });

@@ -1,7 +1,7 @@
 /** What an application has done in one run, according to the broker's trace. */
-import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import type { TracedRequest } from '../../../../protocol/samsa/diagnostics.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { isInternalTopic, SCHEMAS_TOPIC } from '../../../common/config/system-topics.ts';
 
 /** The kinds of requests that decide whether records are lost or repeated. */
 export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
@@ -20,24 +20,45 @@ export interface OpenTransaction {
   hasOffsets: boolean;
 }
 
-/** Habits of the application that its requests reveal, and that can explain a failure. */
+/** Habits of the application and events of a run that bear on its verdict, or can explain a failure. */
 export type Trait =
   /** It produces with acks=0. */
   | 'no-acks'
   /** It sends offsets to a transaction without its group's generation, so the group cannot fence it (KIP-447). */
   | 'no-generation'
   | 'streams'
-  /** It commits before it has received any record, as a poll loop with commitSync() does. */
-  | 'idle-commits'
+  | 'state-store'
+  | 'transactions'
+  /** It commits offsets outside any transaction. */
+  | 'plain-commits'
+  /** It uses another group each time that it starts. */
+  | 'random-group'
+  /** Its client library retries a send for minutes by default. */
+  | 'long-retries'
+  /** It has fetched from beyond records that it never received. */
+  | 'skipped-input'
   /** It has aborted a transaction. */
   | 'aborts'
   /** A Produce request failed, or was dropped with its connection. */
   | 'write-refused'
-  | 'write-dropped';
+  | 'write-dropped'
+  // The rest are recorded by faults.
+  | 'response-lost'
+  | 'terminated'
+  | 'two-instances'
+  | 'broker-down'
+  | 'dependency-down'
+  | 'bad-record';
 
-/** A partition that the application began to read at its end. The offset is 0 if it was empty. */
-export interface SkippedInput extends TopicPartition {
-  readonly offset: number;
+/** How far an instance had got when it ended, by partition name. */
+export interface Crash {
+  readonly fetched: ReadonlyMap<string, number>;
+  /** The highest offset of any group. */
+  readonly committed: ReadonlyMap<string, number>;
+}
+
+export interface GroupPartition extends TopicPartition {
+  readonly group: string;
 }
 
 /** A line of the timeline: a request, or something that `samsa chaos` did. */
@@ -69,16 +90,23 @@ export class History {
   readonly committingGroups = new Set<string>();
   readonly writtenTopics = new Set<string>();
   readonly traits = new Set<Trait>();
-  /** By partition name. An application skips its input if it starts at the latest offset. */
-  readonly skippedInput = new Map<string, SkippedInput>();
-  /** The partitions whose committed offsets it has asked for, with keys as in `offsets`. */
-  readonly fetchedOffsets = new Set<string>();
+  readonly readTopics = new Set<string>();
+  /** The topics that it has named in any request. */
+  readonly namedTopics = new Set<string>();
+  /** How far the latest instance has read, by partition name. */
+  readonly positions = new Map<string, number>();
+  /** The partitions whose committed offsets it has requested, with keys as in `offsets`. */
+  readonly subscriptions = new Map<string, GroupPartition>();
   /** By transactional ID. */
   readonly openTransactions = new Map<string, OpenTransaction>();
   /** The latest committed offsets, by group and partition. Includes those of open transactions. */
   readonly offsets = new Map<string, number | null>();
-  /** The number of requests that made progress, unlike an empty fetch or a repeated commit. */
+  /** The number of requests that did something, unlike an empty fetch or a repeated commit. */
+  activity = 0;
+  /** The number of those that got the work further, unlike a failure, a rejoin or a repeated fetch. */
   progress = 0;
+  /** Set when the application is first restarted. */
+  crash: Crash | undefined;
   /** The number of commit requests, including those that changed nothing. */
   commits = 0;
   /** Whether the latest instance has fetched or produced. */
@@ -86,7 +114,8 @@ export class History {
   readonly #outputs: readonly string[] | undefined;
   readonly #connections = new Set<string>();
   #earlierConnections: ReadonlySet<string> = new Set();
-  readonly #readPartitions = new Set<string>();
+  readonly #fetched = new Map<string, number>();
+  readonly #committed = new Map<string, number>();
   readonly #fetchOffsets = new Map<string, number | null>();
 
   /** @param outputs if given, writes to other topics are not progress, because they may never end */
@@ -106,51 +135,69 @@ export class History {
   /** Call this before starting an instance. */
   expectInstance(): void {
     this.hasStarted = false;
+    this.positions.clear();
     this.#earlierConnections = new Set(this.#connections);
   }
 
-  act(text: string): void {
-    this.timeline.push({ text, isAction: true });
+  /** Call this when an earlier instance takes over again. */
+  expectEarlierInstance(): void {
+    this.#earlierConnections = new Set();
+  }
+
+  recordCrash(): void {
+    this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed) };
+  }
+
+  record(entry: Entry): void {
+    if (entry.isAction || this.timeline.length < MAX_ENTRIES) this.timeline.push(entry);
   }
 
   add(request: TracedRequest): void {
-    const { api, client, topics, groupId, transactionalId, error } = request;
+    const { api, client, topics, transactionalId, error } = request;
     const isSystem = topics.length > 0 && topics.every((topic) => isInternalTopic(topic) || topic === SCHEMAS_TOPIC);
     if (isSystem) return;
     const step = STEPS[api];
+    const isApplied = error === null && request.outcome === 'completed';
+    const isLatest = !this.#earlierConnections.has(client.connectionId);
     this.apis.add(api);
     this.#connections.add(client.connectionId);
-    if (step === 'fetch' || step === 'produce') this.hasStarted ||= !this.#earlierConnections.has(client.connectionId);
-    if (groupId !== null && JOINS.includes(api)) this.joinedGroups.add(groupId);
-    const isApplied = error === null && request.outcome === 'completed';
-    if (isApplied && groupId !== null && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(groupId);
+    for (const topic of topics) this.namedTopics.add(topic);
+    for (const trait of traitsOf(request)) this.traits.add(trait);
+    this.#addToGroup(request, isApplied);
     if (isApplied && transactionalId !== null) {
       if (TRANSACTIONAL_WRITES.includes(api)) this.#addToTransaction(transactionalId, request);
       else if (api === 'EndTxn' || api === 'InitProducerId') this.openTransactions.delete(transactionalId);
     }
+    if (step === 'fetch' || step === 'produce') this.hasStarted ||= isLatest;
+    if (step === 'fetch') this.#addFetch(request, isLatest);
     if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
     if (step === 'commit') this.commits++;
-    const isIdleCommit = step === 'commit' && !this.hasRecords;
-    if (isIdleCommit) this.traits.add('idle-commits');
-    const isProgress = this.#isProgress(request, isApplied);
     // A commit that covers no new record is no moment for a fault.
-    if (step !== undefined && !isIdleCommit && (isProgress || step !== 'commit')) this.#count(step, request);
-    if (api === 'OffsetFetch') for (const each of request.partitions) this.fetchedOffsets.add(offsetKey(groupId, each));
-    if (api === 'Fetch') this.#findSkippedInput(request);
-    for (const trait of traitsOf(request)) this.traits.add(trait);
-    if (!isProgress) return;
-    this.progress++;
-    if (this.timeline.length < MAX_ENTRIES)
-      this.timeline.push({ text: describe(request), isAction: false, hasFailed: !isApplied });
+    if (!this.#isActivity(request, isApplied)) return;
+    if (step !== undefined) this.#count(step, request);
+    this.activity++;
+    if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
+    this.record({ text: describe(request), isAction: false, hasFailed: !isApplied });
   }
 
-  #findSkippedInput({ partitions }: TracedRequest): void {
-    for (const { topic, partition, offset, bytes, error } of partitions) {
-      const name = partitionName({ topic, partition });
-      if (error !== null || offset === null || this.#readPartitions.has(name)) continue;
-      this.#readPartitions.add(name);
-      const isSkipped = bytes === 0 && !this.writtenTopics.has(topic);
-      if (isSkipped) this.skippedInput.set(name, { topic, partition, offset });
+  #addToGroup({ api, groupId: group, partitions }: TracedRequest, isApplied: boolean): void {
+    if (group === null) return;
+    if (JOINS.includes(api)) this.joinedGroups.add(group);
+    if (isApplied && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(group);
+    for (const each of partitions) {
+      const { topic, partition, offset } = each;
+      if (api === 'OffsetFetch') this.subscriptions.set(offsetKey(group, each), { group, topic, partition });
+      if (api === 'OffsetCommit' && isApplied) raise(this.#committed, partitionName(each), offset ?? 0);
+    }
+  }
+
+  #addFetch({ partitions }: TracedRequest, isLatest: boolean): void {
+    for (const each of partitions.filter(({ error }) => error === null)) {
+      const [name, start] = [partitionName(each), each.offset ?? 0];
+      if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
+      this.readTopics.add(each.topic);
+      raise(this.#fetched, name, each.endOffset ?? start);
+      if (isLatest && raise(this.positions, name, each.endOffset ?? start)) this.progress++;
     }
   }
 
@@ -171,15 +218,20 @@ export class History {
     }
   }
 
-  #isProgress({ api, client, groupId, topics, partitions }: TracedRequest, isApplied: boolean): boolean {
-    const advances = (known: Map<string, number | null>, owner: string | null, found: typeof partitions): boolean =>
+  #isActivity({ api, client, groupId, topics, partitions }: TracedRequest, isApplied: boolean): boolean {
+    const advances = (
+      known: Map<string, number | null>,
+      owner: string | null,
+      found: typeof partitions,
+      initial?: number,
+    ): boolean =>
       found.filter((each) => {
         const key = offsetKey(owner, each);
-        const isNew = known.get(key) !== each.offset;
+        const isNew = (known.get(key) ?? initial) !== each.offset;
         known.set(key, each.offset);
         return isNew;
       }).length > 0;
-    if (COMMITS.includes(api)) return !isApplied || advances(this.offsets, groupId, partitions);
+    if (COMMITS.includes(api)) return !isApplied || advances(this.offsets, groupId, partitions, 0);
     if (api === 'Produce') return topics.some((topic) => this.#outputs?.includes(topic) ?? true);
     if (STEPS[api] !== 'fetch') return api in STEPS || api === 'SyncGroup';
     const withRecords = partitions.filter(({ records }) => records > 0);
@@ -187,7 +239,14 @@ export class History {
   }
 }
 
-export function offsetKey(owner: string | null, partition: TopicPartition): string {
+/** Returns whether the offset is new or higher. */
+function raise(offsets: Map<string, number>, name: string, offset: number): boolean {
+  const isHigher = offset > (offsets.get(name) ?? -1);
+  if (isHigher) offsets.set(name, offset);
+  return isHigher;
+}
+
+function offsetKey(owner: string | null, partition: TopicPartition): string {
   return `${owner} ${partitionName(partition)}`;
 }
 
@@ -195,7 +254,10 @@ function* traitsOf({ api, client, request, memberId, committed, error, outcome }
   if (client.clientId.includes('-StreamThread-')) yield 'streams';
   if (api === 'TxnOffsetCommit' && memberId === null) yield 'no-generation';
   if (committed === false) yield 'aborts';
+  if (api === 'EndTxn') yield 'transactions';
+  if (api === 'OffsetCommit') yield 'plain-commits';
   if (api !== 'Produce') return;
+  if (/java|rdkafka|confluent/.test(client.softwareName)) yield 'long-retries';
   if (request !== null && Reflect.get(request, 'acks') === 0) yield 'no-acks';
   if (error !== null) yield 'write-refused';
   if (outcome === 'closed') yield 'write-dropped';

@@ -1,0 +1,80 @@
+/** Reads the file that a team commits: an init file that also holds the command, and any option under its flag's name. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import { didYouMean } from '../../common/collections/closest-name.ts';
+import { validated } from '../../services/init/declarations.ts';
+import type { InitState } from '../../services/init/init-state.ts';
+import { fileSource, objectSource, type Source } from '../../services/init/source.ts';
+import { addChaosOptions } from './flags.ts';
+import { type ChaosFlags, CONFIG_FILE, type CommandLine, type Config, linesToAdd, UntestableError } from './options.ts';
+
+const INIT_KEYS = ['topics', 'configs', 'schemas', 'users', 'acls'];
+const OWN_KEYS = ['command', 'commands', ...INIT_KEYS];
+const PATH_KEYS = ['init', 'junit'];
+
+/** A flag or command on the command line replaces the file's. */
+export async function loadConfig(command: readonly string[], given: ChaosFlags): Promise<Config> {
+  const file = given.config ?? CONFIG_FILE;
+  if (given.config !== undefined && !existsSync(file)) throw new UntestableError(`--config ${file} does not exist`);
+  const source = existsSync(file) ? await fileSource(file) : objectSource({});
+  const entries = new Map<string, unknown>(Object.entries(Object(source.content)));
+  const flags = { ...flagsIn(source, entries), ...given };
+  const inline = { ...source, content: Object.fromEntries([...entries].filter(([key]) => INIT_KEYS.includes(key))) };
+  if (entries.has('init') && INIT_KEYS.some((key) => entries.has(key))) {
+    throw new UntestableError(`${source.locate(['init'])}: declare everything either in the init file or in this one`);
+  }
+  return {
+    commands: command.length > 0 ? [command] : commandsIn(source, entries),
+    flags,
+    init: initIn(flags.init === undefined ? inline : await fileSource(flags.init)),
+    directory: resolve(source.directory),
+  };
+}
+
+function flagsIn(source: Source, entries: ReadonlyMap<string, unknown>): ChaosFlags {
+  const flags: ChaosFlags = {};
+  for (const [key, value] of entries) {
+    if (OWN_KEYS.includes(key)) continue;
+    const reject = (message: string): never => {
+      throw new UntestableError(`${source.locate([key])}: ${message.replace(/^error: /, '').trim()}`);
+    };
+    const parser = addChaosOptions(new Command()).configureOutput({ outputError: reject });
+    const keys = [...OWN_KEYS, ...parser.options.map((option) => option.name())];
+    const option = parser.options.find((each) => each.name() === key);
+    if (option === undefined) return reject(`unknown key ${key}.${didYouMean(key, keys)}`);
+    const args = [value].flat().flatMap((each) => {
+      if (option.isBoolean())
+        return each === true ? `--${key}` : each === false ? [] : reject('expected true or false');
+      if (typeof each === 'object') return reject(`${key} must be text; put it in quotes if it contains a colon`);
+      return `--${key}=${PATH_KEYS.includes(key) ? resolve(source.directory, String(each)) : each}`;
+    });
+    const parsed = parser.parse(args, { from: 'user' }).opts();
+    if (args.length > 1 && !Array.isArray(parsed[option.attributeName()])) reject(`${key} takes one value, not a list`);
+    Object.assign(flags, parsed);
+  }
+  return flags;
+}
+
+function commandsIn(source: Source, entries: ReadonlyMap<string, unknown>): CommandLine[] {
+  const commands = [entries.get('command'), ...[entries.get('commands')].flat()].filter((each) => each !== undefined);
+  if (commands.length === 0) {
+    throw new UntestableError(`there is no command after --. ${linesToAdd('command: java -jar service.jar')}`);
+  }
+  return commands.map((command) => {
+    if (typeof command === 'string') return command;
+    if (Array.isArray(command) && command.length > 0) return command.map(String);
+    throw new UntestableError(`${source.locate(['command'])}: a command must be a shell line or a list of arguments`);
+  });
+}
+
+/** The broker gets the state as an object, so its paths must not be relative to the file. */
+function initIn(source: Source): InitState {
+  const { schemas = [], users = [], ...rest } = validated(source);
+  const absolute = (path: string): string => resolve(source.directory, path);
+  return {
+    ...rest,
+    schemas: schemas.map((each) => (each.file ? { ...each, file: absolute(each.file) } : each)),
+    users: users.map((each) => (each.passwordFile ? { ...each, passwordFile: absolute(each.passwordFile) } : each)),
+  };
+}

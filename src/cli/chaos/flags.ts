@@ -1,0 +1,70 @@
+/** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { withoutUnit } from '../../common/config/units.ts';
+import { collect, PORT } from '../node-options.ts';
+import { CONFIG_FILE, PROBLEMS } from './options.ts';
+
+export function addChaosOptions(command: Command): Command {
+  return command
+    .option('--config <file>', `the command, topics and options (default: ${CONFIG_FILE})`)
+    .optionsGroup('Application:')
+    .option('--before <command>', 'resets its database or local state before each run')
+    .option('--liveness <command>', 'its liveness probe; it is restarted if this keeps failing')
+    .option('--signal <command>', 'sends it $CHAOS_SIGNAL, if it runs in a container or under a daemon')
+    .option('--proxy <port:host:port>', 'forward a port to its database, and interrupt that connection', forwarding)
+    .optionsGroup('Input:')
+    .option('--init <file>', 'the topics and input records, as for samsa start')
+    .option('--drive <command>', 'sends request number $CHAOS_REQUEST, and exits with 0 if it is acknowledged')
+    .option('--requests <n>', 'the number of requests per run (default: 8)', atLeast(4))
+    .optionsGroup('Broker:')
+    .option(PORT[0], 'the port for Kafka clients (default: a free port)', PORT[2])
+    .option('--host <name>', 'the name by which a container reaches this machine (default: 127.0.0.1)')
+    .option('-s, --set <key=value>', 'a broker configuration value', collect)
+    .addOption(new Option('--brokers <n>', 'run a cluster of n brokers').argParser(atLeast(1)).conflicts('port'))
+    .optionsGroup('Judging the result:')
+    .option('--state <command>', 'prints the rows of a database, which are compared like records')
+    .option('--check <command>', 'must exit with 0 at the end of each run')
+    .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
+    .option('--ignore <field>', 'do not compare key, value, headers, or a part such as value.at or state.3', field)
+    .option('--exactly-once', 'fail on duplicate records too')
+    .option('--strict', 'fail on warnings too')
+    .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
+    .optionsGroup('Runs:')
+    .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', atLeast(1))
+    .option('--replay <fault>', 'inject only this fault, as printed by a failure, in up to 8 runs or --runs')
+    .option('--keep-going', 'continue after a failure')
+    .option('--outage <time>', 'how long the broker is down; other outages last half as long (default: 30s)', duration)
+    .option('--settle <time>', 'how long the application must be silent to count as finished (default: 1s)', duration)
+    .option('--timeout <time>', 'how long it may take to process the input, or to recover (default: 60s)', duration)
+    .optionsGroup('Reporting:')
+    .option('--json', 'print the result as JSON')
+    .option('--junit <file>', 'write the result as JUnit XML')
+    .option('-v, --verbose', "show the application's output");
+}
+
+const field = listOf(
+  /^(key|value|headers)(\..+)?$|^state\..+$/,
+  'key, value or headers, or a part such as value.createdAt or state.3',
+);
+const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
+const problem = listOf(new RegExp(`^(${PROBLEMS.join('|')})(:[a-z-]+)?$`), `one of ${PROBLEMS.join(', ')}`);
+
+function listOf(pattern: RegExp, expected: string): (text: string, earlier: string[] | undefined) => string[] {
+  return (text, earlier) => {
+    if (pattern.test(text)) return collect(text, earlier);
+    throw new InvalidArgumentError(`Expected ${expected}.`);
+  };
+}
+
+function atLeast(min: number): (text: string) => number {
+  return (text) => {
+    if (/^\d{1,5}$/.test(text) && Number(text) >= min) return Number(text);
+    throw new InvalidArgumentError(`Expected an integer of at least ${min}.`);
+  };
+}
+
+function duration(text: string): number {
+  const ms = withoutUnit(text, 'ms');
+  if (ms !== text && Number(ms) > 0) return Number(ms);
+  throw new InvalidArgumentError('Expected a time such as 500ms, 5s or 2m.');
+}

@@ -1,0 +1,149 @@
+/** The reference is the specification: what the application does and writes in runs without faults. */
+import type { Profile } from '../faults/plan.ts';
+import { laterRequests, type Wave, wavesOf } from '../input/input.ts';
+import { loadWorkload } from '../input/records.ts';
+import { type Setup, UntestableError } from '../options.ts';
+import { compare, type Expected } from '../outputs/compare.ts';
+import { type Outputs, STATE } from '../outputs/item.ts';
+import type { Trait } from '../run/history.ts';
+import { HAS_SIGNALS } from '../run/process-tree.ts';
+import type { Expectation } from '../run/run.ts';
+import { RESET_ADVICE } from './advice.ts';
+import { agree, attribute } from './agreement.ts';
+import { type Sample, takeSample } from './sample.ts';
+
+/** The first run leaves this request out. That reveals the fields that shift when a request fails, such as an ID. */
+const OMITTED_REQUEST = 2;
+const NOTHING_KNOWN = {
+  subscriptions: [],
+  partitions: undefined,
+  groups: undefined,
+  isBatch: false,
+  startupMs: 0,
+  longestSilenceMs: 0,
+};
+/** The traits that belong to the application rather than to one run. */
+const HABITS: readonly Trait[] = ['no-acks', 'streams', 'state-store', 'transactions', 'plain-commits', 'long-retries'];
+
+export interface Reference extends Expectation, Pick<Sample, 'exits' | 'workMs'> {
+  readonly profile: Profile;
+  readonly traits: ReadonlySet<Trait>;
+  readonly waves: readonly Wave[];
+  readonly outputs: readonly Expected[];
+  /** The run whose output is expected. */
+  readonly sample: Sample;
+}
+
+export async function establishReference(setup: Setup): Promise<Reference> {
+  const { init, records } = await loadWorkload(setup);
+  const requests = laterRequests(setup.flags);
+  const isDriven = requests.length > 0;
+  const waves = wavesOf(records, requests);
+  const first = await takeSample(setup, {
+    expectation: { ...NOTHING_KNOWN, init },
+    waves: wavesOf(
+      records,
+      requests.filter((request) => request !== OMITTED_REQUEST),
+    ),
+  });
+  // The second run sends one request at a time, to see what each of them causes.
+  const singly = [
+    ...(records.length > 0 ? [{ records, requests: [] }] : []),
+    ...requests.map((request) => ({ records: [], requests: [request] })),
+  ];
+  const causes = [1, ...singly.map((wave) => wave.requests[0])];
+  const second = await takeSample(setup, {
+    expectation: first.expectation,
+    earlier: first,
+    ...(isDriven ? { waves: singly, isComplete: hasShareOf(first.outputs, causes) } : { waves }),
+  });
+  const traits = new Set(HABITS.filter((trait) => second.history.traits.has(trait)));
+  if ([...first.history.joinedGroups].some((group) => !second.history.joinedGroups.has(group)))
+    traits.add('random-group');
+  const outputs = Array.from(new Set([...first.outputs.keys(), ...second.outputs.keys()]), (topic) => {
+    const expected = expectedOf(setup, second, topic, isDriven ? causes : undefined);
+    return expected.isCumulative ? expected : agree(expected, first.outputs.get(topic) ?? [], traits, OMITTED_REQUEST);
+  });
+  const reference: Reference = {
+    ...second.expectation,
+    groups: first.groups.filter((group) => second.groups.includes(group)),
+    exits: second.exits,
+    workMs: first.workMs,
+    profile: {
+      ...profileOf(first, second),
+      records: records.length > 0,
+      requests: isDriven,
+      proxy: setup.flags.proxy !== undefined,
+    },
+    traits,
+    waves,
+    outputs,
+    sample: second,
+  };
+  const confirmed = outputs.some(({ isCumulative }) => isCumulative)
+    ? await confirmReference(setup, reference)
+    : reference;
+  checkStateChanges(confirmed);
+  return confirmed;
+}
+
+/**
+ * Makes one more run without faults, and ignores what differs in it. A date may have agreed so far by chance. This run
+ * gets all input at once, as after a restart, so it also reveals values that depend on how partitions interleave.
+ */
+export async function confirmReference(setup: Setup, reference: Reference): Promise<Reference> {
+  const { sample, waves, outputs, traits } = reference;
+  const all = { records: waves.flatMap(({ records }) => records), requests: waves.flatMap(({ requests }) => requests) };
+  const other = await takeSample(setup, { expectation: sample.expectation, earlier: sample, waves: [all] });
+  return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
+}
+
+/** @param causes the request, if any, that preceded each snapshot and the end */
+function expectedOf(
+  { flags }: Setup,
+  sample: Sample,
+  topic: string,
+  causes: readonly (number | undefined)[] | undefined,
+): Expected {
+  const { outputs, snapshots, history, compactedTopics } = sample;
+  const isTable = topic !== STATE && (history.traits.has('state-store') || compactedTopics.includes(topic));
+  const stages = causes?.map((request, index) => ({ request, items: (snapshots[index] ?? outputs).get(topic) ?? [] }));
+  const content = attribute(stages ?? [{ request: undefined, items: outputs.get(topic) ?? [] }], isTable);
+  return { topic, ...content, ignored: flags.ignore ?? [], isTable, isOrdered: true };
+}
+
+/** Expects each request to add an equal share of the first run's output. One that adds less costs a longer wait. */
+function hasShareOf(total: Outputs, causes: readonly (number | undefined)[]) {
+  const start = causes.indexOf(OMITTED_REQUEST);
+  const later = causes.length - start - 1;
+  return (outputs: Outputs, snapshots: readonly Outputs[]): boolean =>
+    [...total].every(([topic, { length }]) => {
+      const size = (each: Outputs | undefined): number => each?.get(topic)?.length ?? 0;
+      if (snapshots.length < start) return snapshots.length === 0 && size(outputs) >= Math.floor(length / (later + 1));
+      return size(outputs) - size(snapshots.at(-1)) >= Math.floor((length - size(snapshots[start - 1])) / later);
+    });
+}
+
+function profileOf(first: Sample, second: Sample): Pick<Profile, 'steps' | 'signals' | 'group' | 'commits'> {
+  const steps = first.steps.flatMap((counted) => {
+    const other = second.steps.find(({ api, topic }) => api === counted.api && topic === counted.topic);
+    return other === undefined ? [] : [{ ...counted, count: Math.min(counted.count, other.count) }];
+  });
+  return {
+    steps,
+    signals: HAS_SIGNALS,
+    group: second.history.joinedGroups.size > 0,
+    commits: second.groups.length > 0,
+  };
+}
+
+/** Rows that are left over from the previous run would hide any loss. */
+function checkStateChanges({ outputs, sample }: Reference): void {
+  const state = outputs.find(({ topic }) => topic === STATE);
+  if (state === undefined || state.items.length === 0) return;
+  const { missing, unexpected } = compare(state, sample.snapshots[0]?.get(STATE) ?? []);
+  if (missing.length + unexpected.length > 0) return;
+  throw new UntestableError(
+    `--state prints the same before and after the input, so it cannot show a loss. ${RESET_ADVICE}`,
+  );
+}

@@ -1,0 +1,115 @@
+/** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
+import { roughly } from '../../../common/config/units.ts';
+import { type ChaosFlags, hasDatabase, type Problem } from '../options.ts';
+import type { Difference, Expected, Reordering } from '../outputs/compare.ts';
+import { countItems } from '../outputs/item.ts';
+import type { Entry } from '../run/history.ts';
+import { shellLine } from '../run/process-tree.ts';
+import type { Outcome } from '../trial.ts';
+import { accountFor } from '../verdict/account.ts';
+import { causeOf } from '../verdict/cause.ts';
+import { type Judgement, judge } from '../verdict/checkers.ts';
+
+/** How many requests are shown before the fault, and after each action that follows. */
+const REQUESTS_BEFORE = 5;
+const REQUESTS_AFTER = 3;
+const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
+/** These flags do not affect a single run. */
+const NOT_REPLAYED = ['replay', 'runs', 'keepGoing', 'json', 'junit', 'verbose'];
+
+/** The result of one run with a fault, as in the JSON report. */
+export interface RunResult extends Difference {
+  /** The value for `--replay`. */
+  readonly fault: string;
+  readonly description: string;
+  /** `skipped`: the fault was not injected, or its effect is unknown. `pending`: output may still have come. */
+  readonly status: 'passed' | 'warning' | 'failed' | 'skipped' | 'pending';
+  /** The first problem that has this status. */
+  readonly problem: Problem | null;
+  /** For example `3 records lost`. Empty if there is nothing to report. */
+  readonly summary: string;
+  readonly properties: readonly Judgement[];
+  readonly reorderings: readonly Reordering[];
+  readonly notes: readonly string[];
+  /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty without a problem. */
+  readonly timeline: readonly string[];
+  readonly log: readonly string[];
+  readonly checkLog: readonly string[];
+  readonly likelyMistake: string | null;
+  readonly replay: string;
+  readonly durationMs: number;
+}
+
+export function resultOf(
+  outcome: Outcome,
+  reference: readonly Expected[],
+  flags: ChaosFlags,
+): Omit<RunResult, 'replay' | 'durationMs'> {
+  const { trial, evidence, checkLog } = outcome;
+  const accounts = evidence === undefined ? [] : accountFor(reference, evidence);
+  const properties = evidence === undefined ? [] : judge(accounts, evidence, flags, trial.fault);
+  const withStatus = (status: Judgement['status']) => properties.filter((each) => each.status === status);
+  const [failures, warnings] = [withStatus('failed'), withStatus('warning')];
+  const problem = (failures[0] ?? warnings[0])?.problem ?? null;
+  const missing = accounts.flatMap((account) => account.missing);
+  const deadLettered = accounts.flatMap((account) => account.deadLettered);
+  const doubts = new Set(accounts.flatMap(({ doubt }) => doubt ?? []));
+  const waited = roughly(outcome.waitedMs, 'ms');
+  let status: RunResult['status'] = 'passed';
+  if (failures.length > 0) status = 'failed';
+  else if (evidence?.mayStillSend && missing.length > 0) status = 'pending';
+  else if (warnings.length > 0) status = 'warning';
+  else if (evidence === undefined || doubts.size > 0) status = 'skipped';
+  const summaries = [...failures, ...warnings, ...withStatus('accepted')].map(({ summary }) => summary);
+  const mayBeLate = problem === 'lost' && hasDatabase(flags);
+  const caveat = mayBeLate
+    ? ` If it catches up after more than ${waited}, as when a lease expires, raise --timeout.`
+    : '';
+  return {
+    fault: trial.id,
+    description: trial.description,
+    status,
+    problem,
+    summary: status === 'pending' ? `${countItems(missing)} not sent within ${waited}` : summaries.join(', '),
+    properties,
+    missing,
+    unexpected: accounts.flatMap((account) => account.unexpected),
+    duplicates: accounts.flatMap((account) => account.duplicates),
+    reorderings: accounts.flatMap((account) => account.reorderings),
+    notes: [
+      ...outcome.notes,
+      ...doubts,
+      ...(deadLettered.length > 0 ? [`${countItems(deadLettered)} dead-lettered`] : []),
+    ],
+    timeline: problem === null ? [] : excerptOf(outcome.timeline),
+    log: problem === null ? [] : outcome.log,
+    checkLog,
+    likelyMistake: problem && evidence ? causeOf(problem, accounts, evidence) + caveat : null,
+  };
+}
+
+/** Repeats the command line, and leaves the rest to the file. */
+export function replayCommand(command: readonly string[], flags: ChaosFlags, fault: string): string {
+  const args = Object.entries(flags).flatMap(([name, value]) => {
+    const flag = `--${name.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)}`;
+    if (NOT_REPLAYED.includes(name)) return [];
+    return value === true
+      ? flag
+      : [value].flat().flatMap((each) => [flag, `${each}${DURATION_FLAGS.includes(name) ? 'ms' : ''}`]);
+  });
+  return shellLine(['samsa', 'chaos', ...args, '--replay', fault, ...(command.length > 0 ? ['--', ...command] : [])]);
+}
+
+function excerptOf(timeline: readonly Entry[]): string[] {
+  const firstAction = timeline.findIndex(({ isAction }) => isAction);
+  const firstError = timeline.findIndex(({ hasFailed }) => hasFailed);
+  let sinceAction = 0;
+  return timeline.flatMap(({ text, isAction }, index) => {
+    // An injected error is recorded as an action only at the next poll, which can be many requests later.
+    if (index === firstError && index < firstAction - REQUESTS_BEFORE) return [text, '…'];
+    if (index < firstAction) return index >= firstAction - REQUESTS_BEFORE ? [text] : [];
+    sinceAction = isAction ? 0 : sinceAction + 1;
+    if (isAction) return [`-- ${text}`];
+    return sinceAction <= REQUESTS_AFTER ? [text] : sinceAction === REQUESTS_AFTER + 1 ? ['…'] : [];
+  });
+}

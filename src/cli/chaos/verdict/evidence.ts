@@ -1,0 +1,24 @@
+/** What a run leaves for the checkers. It is plain data, so a verdict needs no process and no broker. */
+import type { RequestOutcome } from '../input/requests.ts';
+import type { Outputs } from '../outputs/item.ts';
+import type { Crash, Trait } from '../run/history.ts';
+
+export interface Evidence {
+  /** Every topic that the application has read or written, and the state unless its command failed. */
+  readonly outputs: Outputs;
+  readonly readTopics: ReadonlySet<string>;
+  readonly writtenTopics: ReadonlySet<string>;
+  /** By request number. A request that was never sent has no entry. */
+  readonly requests: ReadonlyMap<number, RequestOutcome>;
+  /** Whether the application still runs on input that Samsa cannot see, so that missing output may yet be sent. */
+  readonly mayStillSend: boolean;
+  /** Whether the application has left some input unprocessed. */
+  readonly isUnfinished: boolean;
+  /** Describes how the application failed to recover on its own. */
+  readonly stall: string | undefined;
+  /** Undefined without `--check`. */
+  readonly isCheckPassed: boolean | undefined;
+  readonly traits: ReadonlySet<Trait>;
+  /** The offsets when the application first had to be restarted. */
+  readonly crash: Crash | undefined;
+}

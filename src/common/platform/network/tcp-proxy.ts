@@ -1,0 +1,76 @@
+/** A TCP proxy that can imitate an outage of the server behind it. */
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+
+interface Endpoint {
+  /** Undefined listens on all interfaces. */
+  readonly host: string | undefined;
+  readonly port: number;
+}
+
+export class TcpProxy {
+  /** The number of connections that it has accepted. */
+  accepted = 0;
+  readonly #server = createServer({ noDelay: true }, (client) => this.#forward(client));
+  /** Maps each client's socket to the server's. */
+  readonly #upstreams = new Map<Socket, Socket>();
+  readonly #target: Endpoint;
+  #address: Endpoint;
+  #isDiscarding = false;
+
+  constructor(address: Endpoint, target: Endpoint) {
+    this.#address = address;
+    this.#target = target;
+  }
+
+  get port(): number {
+    return this.#address.port;
+  }
+
+  get connections(): number {
+    return this.#upstreams.size;
+  }
+
+  /** Starts to forward. After `close`, it listens on the same port again. */
+  async open(): Promise<void> {
+    await once(this.#server.listen(this.#address.port, this.#address.host), 'listening');
+    this.#address = { ...this.#address, port: Object(this.#server.address()).port };
+  }
+
+  /** Discards whatever clients send, until `close`. */
+  blackHole(): void {
+    this.#isDiscarding = true;
+    for (const [client, upstream] of this.#upstreams) client.unpipe(upstream).resume();
+  }
+
+  /** Closes all connections, and refuses new ones. Idempotent. */
+  async close(): Promise<void> {
+    this.#isDiscarding = false;
+    for (const socket of [...this.#upstreams].flat()) socket.destroy();
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  #forward(client: Socket): void {
+    this.accepted++;
+    const upstream = connect({ ...this.#target, noDelay: true });
+    this.#upstreams.set(client, upstream);
+    upstream.on('error', () => client.destroy()).pipe(client);
+    if (!this.#isDiscarding) client.pipe(upstream);
+    else client.resume();
+    client.on('error', () => {});
+    client.on('close', () => {
+      this.#upstreams.delete(client);
+      // Deliver what the client sent last, such as a Produce request with acks=0.
+      upstream.resume().destroySoon();
+    });
+  }
+}
+
+/** A port on loopback that is free at this moment. */
+export async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = Object(server.address());
+  await once(server.close(), 'close');
+  return port;
+}

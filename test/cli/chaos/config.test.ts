@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { loadConfig } from '../../../src/cli/chaos/config.ts';
+import type { ChaosFlags } from '../../../src/cli/chaos/options.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'samsa chaos '));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+function load(text: string, command: string[] = [], flags: ChaosFlags = {}) {
+  const config = join(directory, 'chaos.yaml');
+  writeFileSync(config, text);
+  return loadConfig(command, { config, ...flags });
+}
+
+const FILE = `
+command: python billing.py
+timeout: 2m
+exactly-once: true
+accept: [repeated, lost:broker-down]
+topics: [{ name: orders }]
+schemas: [{ subject: orders-value, file: order.avsc }]
+`;
+
+test('the file holds the command, the options and the input, with paths relative to itself', async () => {
+  expect(await load(FILE)).toMatchObject({
+    commands: ['python billing.py'],
+    flags: { timeout: 120_000, exactlyOnce: true, accept: ['repeated', 'lost:broker-down'] },
+    init: { topics: [{ name: 'orders' }], schemas: [{ file: join(directory, 'order.avsc') }] },
+    directory,
+  });
+});
+
+test('the command line overrides the file', async () => {
+  const config = await load(FILE, ['node', 'billing.js'], { timeout: 5 });
+  expect(config).toMatchObject({ commands: [['node', 'billing.js']], flags: { timeout: 5, exactlyOnce: true } });
+});
+
+test.each([
+  ['exactlyOnce: true', 'Did you mean exactly-once?'],
+  ['timeout: 5', 'Expected a time such as'],
+  ['strict: yes', 'expected true or false'],
+  ['state: [a, b]', 'takes one value'],
+  ['accept: loss', 'Expected one of lost'],
+  ['topics: [{ nam: orders }]', 'name'],
+])('%s is rejected with its line', async (line, message) => {
+  const loading = load(`command: x\n${line}`);
+  await expect(loading).rejects.toThrow('chaos.yaml:2:');
+  await expect(loading).rejects.toThrow(message);
+});
