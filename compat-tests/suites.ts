@@ -86,24 +86,24 @@ const clients: Suites = {
   connect: {
     does: 'Kafka Connect, while workers and the broker are killed',
     tier: 'nightly',
-    files: ['clients/connect/connect.mjs'],
+    files: ['clients/connect/connect.test.ts'],
   },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
     tier: 'nightly',
-    files: ['clients/mirror-maker/mirror-maker.mjs'],
-    short: 'KILLS=0',
+    files: ['clients/mirror-maker/mirror-maker.test.ts'],
+    short: '--short',
   },
   'slow-link': {
-    does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
+    does: 'groups, new topics and transactions of four clients behind a 500 ms round trip',
     tier: 'nightly',
-    files: ['clients/slow-link/slow-link.mjs'],
-    short: 'librdkafka --groups 2',
+    files: ['clients/slow-link/slow-link.test.ts'],
+    short: '--short --groups 2',
   },
   karapace: {
     does: 'the schema registry Karapace; set KARAPACE_PYTHON to a Python that has it installed',
     tier: 'nightly',
-    files: ['clients/karapace/karapace.mjs'],
+    files: ['clients/karapace/karapace.test.ts'],
     needs: 'KARAPACE_PYTHON',
   },
 };

@@ -1,4 +1,4 @@
-"""ADDRESS: transactions of aiokafka, a command a line, as transactions/scenarios.mjs says."""
+"""ADDRESS: transactions of aiokafka, a command a line, as transactions/scenarios.ts says."""
 
 import asyncio
 import pathlib

@@ -12,7 +12,7 @@ import (
 	"samsa/compat"
 )
 
-// failover is a producer and a group that go on while nodes fail, with the commands of cluster/clients.mjs.
+// failover is a producer and a group that go on while nodes fail, with the commands of cluster/clients.test.ts.
 func failover(addresses string) map[string]compat.Command {
 	seeds := kgo.SeedBrokers(strings.Split(addresses, ",")...)
 	written := make(chan error, 1)

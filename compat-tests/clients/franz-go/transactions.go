@@ -11,7 +11,7 @@ import (
 	"samsa/compat"
 )
 
-// transactions has the commands of transactions/scenarios.mjs.
+// transactions has the commands of transactions/scenarios.ts.
 func transactions(address string) map[string]compat.Command {
 	producers := map[string]*kgo.Client{}
 	end := func(commit kgo.TransactionEndTry) compat.Command {

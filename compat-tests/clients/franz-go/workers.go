@@ -23,7 +23,7 @@ type worker struct {
 	refusals []string
 }
 
-// workers are share consumers, with the commands of share-groups/workers.mjs.
+// workers are share consumers, with the commands of share-groups/workers.ts.
 func workers(addresses string) map[string]compat.Command {
 	all := map[string]*worker{}
 	statuses := map[string]kgo.AckStatus{"ACCEPT": kgo.AckAccept, "RELEASE": kgo.AckRelease, "REJECT": kgo.AckReject, "RENEW": kgo.AckRenew}

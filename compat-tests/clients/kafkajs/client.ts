@@ -1,8 +1,11 @@
-/** The kafkajs program of `../clients.ts`. It has no scenarios, because those of kafkajs run in vitest's own process. */
+/**
+ * The kafkajs program of `../clients.ts`. The scenarios of kafkajs run in vitest's own process, so `run` has only the
+ * one that the `slow-link` suite needs.
+ */
 import kafkajs from 'kafkajs';
 import { serve } from '../../harness/service.ts';
 import { registerCodecs } from './codecs.ts';
-import { consumeRecords, produceRecords } from './operations.ts';
+import { consumeRecords, produceRecords, produceToUnknownTopic } from './operations.ts';
 
 await registerCodecs();
 const kafka = new kafkajs.Kafka({
@@ -10,4 +13,8 @@ const kafka = new kafkajs.Kafka({
   brokers: [process.argv[3]!],
   logLevel: kafkajs.logLevel.WARN,
 });
-await serve({ produce: (topic) => produceRecords(kafka, topic), consume: (topic) => consumeRecords(kafka, topic) });
+await serve({
+  run: () => produceToUnknownTopic(kafka),
+  produce: (topic) => produceRecords(kafka, topic),
+  consume: (topic) => consumeRecords(kafka, topic),
+});

@@ -17,7 +17,7 @@ import { tlsListener } from '../../harness/tls.ts';
 import { until } from '../../harness/wait.ts';
 import { CODECS } from '../records.ts';
 import { COMPRESSION, registerCodecs } from './codecs.ts';
-import { newTopic, readFrom, send, withAdmin } from './operations.ts';
+import { newTopic, produceToUnknownTopic, readFrom, send, withAdmin } from './operations.ts';
 
 const { ConfigResourceTypes, Kafka, logLevel } = kafkajs;
 
@@ -77,11 +77,7 @@ test('topic: configs are read and altered', async () => {
   });
 });
 
-test('topic: created by the first produce', async () => {
-  const topic = fresh('kafkajs-auto');
-  await send(kafka, { topic, messages: numbered(3) }, { allowAutoTopicCreation: true });
-  assert.equal((await readFrom(kafka, topic, 3)).length, 3);
-});
+test('topic: created by the first produce', () => produceToUnknownTopic(kafka));
 
 test.each(CODECS)('%s: produce and consume', async (codec) => {
   const topic = await newTopic(kafka);

@@ -76,3 +76,11 @@ export async function consumeRecords(kafka: Kafka, topic: string): Promise<void>
     verify(topic, offset, { key, value, timestamp: Number(timestamp), headers: Object.entries(headers) });
   }
 }
+
+/** Verifies that the first produce creates its topic. */
+export async function produceToUnknownTopic(kafka: Kafka): Promise<void> {
+  const topic = fresh('kafkajs-auto');
+  const messages = ['a', 'b', 'c'].map((value) => ({ key: value, value }));
+  await send(kafka, { topic, messages }, { allowAutoTopicCreation: true });
+  await readFrom(kafka, topic, messages.length);
+}

@@ -1,4 +1,4 @@
-"""ADDRESSES: a producer and a group that go on while nodes fail, a command a line, as cluster/clients.mjs says."""
+"""ADDRESSES: a producer and a group that go on while nodes fail, a command a line, as cluster/clients.test.ts says."""
 
 import pathlib
 import sys

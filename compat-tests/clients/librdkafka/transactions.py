@@ -1,4 +1,4 @@
-"""ADDRESS: transactions of librdkafka, a command a line, as transactions/scenarios.mjs says."""
+"""ADDRESS: transactions of librdkafka, a command a line, as transactions/scenarios.ts says."""
 
 import pathlib
 import sys

@@ -1,4 +1,4 @@
-"""Share consumers of librdkafka, with the commands of share-groups/workers.mjs."""
+"""Share consumers of librdkafka, with the commands of share-groups/workers.ts."""
 import os
 import sys
 

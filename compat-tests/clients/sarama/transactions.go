@@ -13,7 +13,7 @@ import (
 	"samsa/compat"
 )
 
-// transactions has the commands of transactions/scenarios.mjs.
+// transactions has the commands of transactions/scenarios.ts.
 func transactions(address string) map[string]compat.Command {
 	producers := map[string]sarama.SyncProducer{}
 	return map[string]compat.Command{

@@ -4,28 +4,36 @@
  */
 
 import { until } from '../../harness/wait.ts';
-import { startConnectWorker } from './worker.mjs';
+import type { Observer } from '../kafkajs/observer.ts';
+import { type ConnectWorker, startConnectWorker } from './worker.ts';
+
+interface State {
+  state: string;
+  worker_id: string;
+}
+
+interface Status {
+  name: string;
+  connector: State;
+  tasks: State[];
+}
 
 const limitMs = 120_000;
 
-/**
- * @param address returns the broker's current address
- * @param observer returns the current kafkajs observer
- */
-export function createConnectCluster({ groupId, address, observer, settings }) {
-  const workers = new Map();
+export function createConnectCluster(address: string, groupId: string, observer: () => Observer, settings: string[]) {
+  const workers = new Map<number, ConnectWorker>();
 
   /** Calls the REST API of a worker. Retries calls that are rejected during a rebalance. */
-  function rest(number, method, path, body) {
+  async function rest<Body = unknown>(number: number, method: string, path: string, body?: object): Promise<Body> {
     const attempt = async () => {
       try {
-        return (await workers.get(number).rest(method, path, body)) ?? null;
+        return { body: await workers.get(number)!.rest<Body>(method, path, body) };
       } catch (error) {
-        if (error.status === 409) return undefined;
+        if (error instanceof Error && 'status' in error && error.status === 409) return undefined;
         throw error;
       }
     };
-    return until(`${method} ${path}`, attempt, limitMs);
+    return (await until(`${method} ${path}`, attempt, limitMs)).body;
   }
 
   /**
@@ -33,12 +41,12 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
    * to.
    */
   async function statuses() {
-    const all = await rest(1, 'GET', '/connectors?expand=status');
+    const all = await rest<Record<string, { status: Status }>>(1, 'GET', '/connectors?expand=status');
     return Object.values(all).map(({ status }) => status);
   }
 
-  async function untilStatuses(what, holds) {
-    let last;
+  async function untilStatuses(what: string, holds: (all: Status[]) => boolean) {
+    let last: Status[] = [];
     const looked = async () => {
       last = await statuses();
       return holds(last);
@@ -51,25 +59,24 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
   return {
     rest,
     /** Starts or restarts a worker. */
-    async start(number) {
-      workers.set(number, await startConnectWorker({ address: address(), groupId, settings }));
+    async start(number: number) {
+      workers.set(number, await startConnectWorker(address, groupId, settings));
     },
-    async kill(number) {
-      const worker = workers.get(number);
+    async kill(number: number) {
+      const worker = workers.get(number)!;
       workers.delete(number);
       await worker.kill();
     },
     /** Stops a worker and returns its exit code. */
-    async stop(number) {
-      const worker = workers.get(number);
+    async stop(number: number) {
+      const worker = workers.get(number)!;
       workers.delete(number);
       return worker.stop();
     },
     logs: () => [...workers].map(([number, worker]) => `worker ${number}:\n${worker.log().slice(-6000)}`).join('\n'),
-    end: () => Promise.all([...workers.values()].map((worker) => worker.kill())),
 
     /** Waits until the broker reports a stable group of `count` workers. */
-    groupHas: (count) =>
+    groupHas: (count: number) =>
       until(
         `${count} workers in the group`,
         async () => {
@@ -83,11 +90,11 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
      * Waits until all connectors are running with `count` tasks in total, and each of the workers listed in `on` runs
      * at least one task.
      */
-    tasksRun: (count, on) =>
+    tasksRun: (count: number, on: number[]) =>
       untilStatuses(`${count} tasks to run on the workers ${on}`, (all) => {
         const tasks = all.flatMap(({ tasks }) => tasks);
         const running = [...all.map(({ connector }) => connector), ...tasks];
-        const ids = on.map((number) => workers.get(number).id);
+        const ids = on.map((number) => workers.get(number)!.id);
         return (
           tasks.length === count &&
           running.every(({ state, worker_id: id }) => state === 'RUNNING' && ids.includes(id)) &&
@@ -99,10 +106,10 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
      * Pauses, stops or resumes a connector, and waits until it and its tasks reach that state. A stopped connector has
      * no tasks.
      */
-    async bring(name, action, state) {
+    async bring(name: string, action: 'pause' | 'stop' | 'resume', state: string) {
       await rest(1, 'PUT', `/connectors/${name}/${action}`);
       await untilStatuses(`${name} to be ${state}`, (all) => {
-        const { connector, tasks } = all.find((status) => status.name === name);
+        const { connector, tasks } = all.find((status) => status.name === name)!;
         if (state === 'STOPPED') return connector.state === state && tasks.length === 0;
         return connector.state === state && tasks.length > 0 && tasks.every((task) => task.state === state);
       });

@@ -3,28 +3,29 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../../harness/wait.ts';
+import type { Observer } from '../kafkajs/observer.ts';
 
 const limitMs = 120_000;
 /** Lines have a fixed width, so they can be extracted from a partially written file. */
 const pattern = /(lines-[a-z]):(\d{6})/g;
-const textOf = (name, index) => `${name}:${String(index).padStart(6, '0')}`;
+const textOf = (name: string, index: number) => `${name}:${String(index).padStart(6, '0')}`;
 
 /** @param sources maps each source name, which is also its topic name, to the partition count */
-export function createLines(folder, sources, observer) {
+export function createLines(folder: string, sources: Record<string, number>, observer: () => Observer) {
   const names = Object.keys(sources);
   const written = new Map(names.map((name) => [name, 0]));
   const sinkFile = join(folder, 'sink.txt');
-  const fileOf = (name) => join(folder, `${name}.txt`);
+  const fileOf = (name: string) => join(folder, `${name}.txt`);
 
-  function write(name, count) {
-    const from = written.get(name);
+  function write(name: string, count: number) {
+    const from = written.get(name)!;
     const lines = Array.from({ length: count }, (_, index) => `${textOf(name, from + index)}\n`);
     appendFileSync(fileOf(name), lines.join(''));
     written.set(name, from + count);
   }
 
   /** The line numbers in a topic, per partition and in offset order. */
-  async function inTopic(name) {
+  async function inTopic(name: string) {
     const records = await observer().read(name);
     return [...records.values()].map((partition) =>
       partition.map(({ value }) => {
@@ -37,17 +38,18 @@ export function createLines(folder, sources, observer) {
 
   /** The line numbers in the sink file, by source name. */
   function inSink() {
-    const found = new Map(names.map((name) => [name, []]));
+    const found = new Map<string, number[]>(names.map((name) => [name, []]));
     if (!existsSync(sinkFile)) return found;
-    for (const [, name, index] of readFileSync(sinkFile, 'utf8').matchAll(pattern)) found.get(name).push(Number(index));
+    for (const [, name, index] of readFileSync(sinkFile, 'utf8').matchAll(pattern))
+      found.get(name!)!.push(Number(index));
     return found;
   }
 
-  const missing = (name, numbers) => written.get(name) - new Set(numbers).size;
-  const gaps = (name, numbers) => {
+  const missing = (name: string, numbers: number[]) => written.get(name)! - new Set(numbers).size;
+  const gaps = (name: string, numbers: number[]) => {
     const found = new Set(numbers);
     return JSON.stringify(
-      Array.from({ length: written.get(name) }, (_, index) => index).filter((index) => !found.has(index)),
+      Array.from({ length: written.get(name)! }, (_, index) => index).filter((index) => !found.has(index)),
     );
   };
 
@@ -55,14 +57,14 @@ export function createLines(folder, sources, observer) {
     sinkFile,
     fileOf,
     write,
-    written: (name) => written.get(name),
+    written: (name: string) => written.get(name)!,
     inSink,
     /** The byte position of a line in its file. */
-    positionOf: (index) => index * (textOf(names[0], 0).length + 1),
+    positionOf: (index: number) => index * (textOf(names[0]!, 0).length + 1),
     clearSink: () => rmSync(sinkFile, { force: true }),
 
     /** Runs `work` while appending ten lines to every file every 50 ms. */
-    async whileWritten(work) {
+    async whileWritten(work: () => Promise<void>) {
       const writing = setInterval(() => {
         for (const name of names) write(name, 10);
       }, 50);
@@ -74,7 +76,7 @@ export function createLines(folder, sources, observer) {
     },
 
     /** Waits until the topic has at least `count` records. */
-    async topicHas(name, count) {
+    async topicHas(name: string, count: number) {
       const total = async () => [...(await observer().ends(name)).values()].reduce((sum, end) => sum + end, 0);
       await until(`${count} records in ${name}`, async () => (await total()) >= count, limitMs);
     },
@@ -99,21 +101,21 @@ export function createLines(folder, sources, observer) {
       for (const [name, partitions] of Object.entries(sources)) {
         const numbers = await inTopic(name);
         assert.equal(missing(name, numbers.flat()), 0, `lines missing in ${name}`);
-        if (once) assert.equal(numbers.flat().length, written.get(name), `lines in ${name}`);
-        if (partitions === 1) inOrder(name, numbers[0]);
+        if (once) assert.equal(numbers.flat().length, written.get(name)!, `lines in ${name}`);
+        if (partitions === 1) inOrder(name, numbers[0]!);
       }
     },
 
     /** Asserts that the topic ends with all the lines that were written from line number `from` onward. */
-    async endsWith(name, from) {
-      const [numbers] = await inTopic(name);
-      const wanted = Array.from({ length: written.get(name) - from }, (_, index) => from + index);
+    async endsWith(name: string, from: number) {
+      const [numbers = []] = await inTopic(name);
+      const wanted = Array.from({ length: written.get(name)! - from }, (_, index) => from + index);
       assert.deepEqual(numbers.slice(-wanted.length), wanted);
     },
   };
 }
 
-function inOrder(name, numbers) {
+function inOrder(name: string, numbers: number[]) {
   let next = 0;
   for (const number of numbers) {
     assert.ok(number <= next, `${name}: line ${number} before line ${next}`);

@@ -1,16 +1,15 @@
 /** A MirrorMaker 2 process in dedicated mode that replicates between two clusters in both directions. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectClassPath } from '../../harness/install.ts';
-import { startJavaProcess } from '../../harness/java/jvm.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { type JavaProcess, jarsOf, startJavaProcess } from '../../harness/java/jvm.ts';
 
 /**
  * @param clusters the addresses of the two clusters, by alias
  * @param settings additional lines for mm2.properties
  */
-export function startMirrorMaker(clusters, settings) {
-  const folder = mkdtempSync(join(tmpdir(), 'mirror-maker-'));
+export function startMirrorMaker(clusters: Record<string, string>, settings: string[]): JavaProcess {
+  const folder = temporaryDirectory('mirror-maker');
   const properties = join(folder, 'mm2.properties');
   const aliases = Object.keys(clusters);
   const [one, other] = aliases;
@@ -27,7 +26,7 @@ export function startMirrorMaker(clusters, settings) {
     ...settings,
   ];
   writeFileSync(properties, `${lines.join('\n')}\n`);
-  const process = startJavaProcess(connectClassPath(), 'org.apache.kafka.connect.mirror.MirrorMaker', [properties]);
-  process.exited.then(() => rmSync(folder, { recursive: true, force: true }));
-  return process;
+  return startJavaProcess(jarsOf('clients/connect/pom.xml'), 'org.apache.kafka.connect.mirror.MirrorMaker', [
+    properties,
+  ]);
 }

@@ -1,8 +1,10 @@
+export type Rest = <Body = unknown>(method: string, path: string, body?: object) => Promise<Body>;
+
 /**
  * Returns a function that calls the REST API at `base`. An unsuccessful response makes it throw an error that has a
  * `status` property.
  */
-export function restOf(base) {
+export function restOf(base: string): Rest {
   return async (method, path, body) => {
     const response = await fetch(`${base}${path}`, {
       method,
