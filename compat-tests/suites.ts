@@ -569,7 +569,7 @@ const packaging: Suites = {
   'npm-start': {
     does: '`npm start` serves requests, and stops when npm is stopped',
     tier: 'gate',
-    files: ['packaging/npm-start.mjs'],
+    files: ['packaging/npm-start.test.ts'],
   },
   artefacts: {
     does: 'release artefacts: the single files, the image and the Helm chart; needs root',
@@ -609,40 +609,40 @@ const packaging: Suites = {
   embedded: {
     does: 'the published package, installed in a separate project',
     tier: 'gate',
-    files: ['packaging/embedded/embedded.mjs'],
+    files: ['packaging/embedded/embedded.test.ts'],
     short: '--short',
   },
   runtimes: {
-    does: 'the library and the commands on Bun and Deno; `-- NAME` runs one',
+    does: 'the library and the commands on Bun and Deno',
     tier: 'gate',
-    files: ['packaging/runtimes/runtimes.mjs'],
+    files: ['packaging/runtimes/runtimes.test.ts'],
   },
   'first-steps': {
     does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
     tier: 'gate',
-    files: ['packaging/first-steps.mjs'],
+    files: ['packaging/first-steps.test.ts'],
   },
   jvm: {
     does: 'the JUnit extension: its API, the download, and killed JVMs',
     tier: 'gate',
-    files: ['packaging/jvm/jvm.mjs'],
+    files: ['packaging/jvm/jvm.test.ts'],
     short: '--short',
   },
   'jvm-spring': {
-    does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`, `-- WORD` chooses scenarios',
+    does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`',
     tier: 'nightly',
-    files: ['packaging/jvm/spring.mjs'],
-    short: 'forks',
+    files: ['packaging/jvm/spring.test.ts'],
+    short: '--short',
   },
   next: {
     does: 'a Next.js app that uses samsa-kafka/queue builds with Turbopack and webpack, without configuration, and runs a job',
     tier: 'nightly',
-    files: ['packaging/next/next.mjs'],
+    files: ['packaging/next/next.test.ts'],
   },
   python: {
     does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times',
     tier: 'gate',
-    files: ['packaging/python/python.mjs'],
+    files: ['packaging/python/python.test.ts'],
     short: '--short',
   },
   'recipe-go': {
@@ -668,26 +668,26 @@ const packaging: Suites = {
   windows: {
     does: 'the Windows executable and npm package under Wine, with real clients and a soak test; needs root; `-- --minutes N`',
     tier: 'nightly',
-    files: ['packaging/platforms/windows.mjs'],
+    files: ['packaging/platforms/windows.test.ts'],
     short: '--minutes 1',
     isAlone: true,
   },
   'windows-tests': {
     does: '`npm test` under Wine; needs root',
     tier: 'nightly',
-    files: ['packaging/platforms/windows-tests.mjs'],
-    short: 'test/common/platform/ test/cli/signals',
+    files: ['packaging/platforms/windows-tests.test.ts'],
+    short: '--tests test/common/platform/ --tests test/cli/signals',
     isAlone: true,
   },
   platforms: {
     does: 'a case-insensitive disk, 256 open files, arm64 and musl; needs root',
     tier: 'nightly',
-    files: ['packaging/platforms/platforms.mjs'],
+    files: ['packaging/platforms/platforms.test.ts'],
   },
   site: {
     does: 'builds the website, and checks its links, search and accessibility in Chromium',
     tier: 'nightly',
-    files: ['packaging/site/site.mjs'],
+    files: ['packaging/site/site.test.ts'],
   },
 };
 

@@ -44,6 +44,6 @@ jobs:
       - run: npm test
       - name: Run a broker on the real disk
         if: ${{ !cancelled() }}
-        run: node compat-tests/packaging/platforms/on-disk.mjs
+        run: node scripts/run.mjs compat-tests/packaging/platforms/on-disk.ts
   audit:
     uses: ./.github/workflows/audit.yaml

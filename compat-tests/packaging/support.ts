@@ -1,6 +1,7 @@
 /** Builds the release artefacts, and checks the brokers that they start. */
 import assert from 'node:assert/strict';
 import { type SpawnOptions, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runClient } from '../clients/clients.ts';
 import { onExit } from '../harness/cleanup.ts';
@@ -62,4 +63,16 @@ export async function checkConsole(url: string): Promise<void> {
   assert.ok((await script.text()).length > 1000);
   const { paths } = (await (await fetch(new URL('/openapi.json', url))).json()) as { paths: object };
   assert.ok('/produce' in paths);
+}
+
+/**
+ * Whether a process is running. A zombie process is treated as having exited, because a container may have no init
+ * process to reap it.
+ */
+export function isRunning(pid: string | undefined): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return false;
+  }
 }

@@ -3,7 +3,7 @@
  * `close` releases every handle.
  */
 import assert from 'node:assert/strict';
-import { startBroker } from 'samsa-kafka';
+import { startBroker } from '../../../dist/index.js';
 
 const broker = await startBroker({ storage: 'temporary', configs: { 'http.listeners': 'http://127.0.0.1:0' } });
 for (const codec of ['gzip', 'snappy', 'lz4', 'zstd']) {

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { beforeAll, test } from 'vitest';
 import { root } from '../../../scripts/project.mjs';
-import { startSamsa } from '../../harness/broker.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { folder, npmInstall, run } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
-import { step, until } from '../../harness/wait.ts';
+import { useBroker } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
 
-npmInstall('packaging/next');
-const project = mkdtempSync(join(tmpdir(), 'samsa-next-'));
-const broker = await startSamsa();
+const project = temporaryDirectory('next');
+const broker = await useBroker();
 const next = join(project, 'node_modules', 'next', 'dist', 'bin', 'next');
 const options = { cwd: project, env: { ...process.env, BROKERS: broker.address, NEXT_TELEMETRY_DISABLED: '1' } };
 
@@ -21,7 +21,8 @@ const options = { cwd: project, env: { ...process.env, BROKERS: broker.address, 
  * Installs the package together with its native dependencies. They are included on purpose, because the build would
  * fail if the bundler tried to bundle them.
  */
-function install() {
+beforeAll(() => {
+  npmInstall('packaging/next');
   cpSync(folder('packaging/next', 'app'), project, { recursive: true });
   for (const name of ['package.json', 'node_modules']) {
     cpSync(folder('packaging/next', name), join(project, name), { recursive: true });
@@ -29,17 +30,19 @@ function install() {
   for (const name of ['package.json', 'dist']) {
     cpSync(join(root, name), join(project, 'node_modules', 'samsa-kafka', name), { recursive: true });
   }
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
+  const { packages }: { packages: Record<string, { dev?: boolean }> } = JSON.parse(
+    readFileSync(join(root, 'package-lock.json'), 'utf8'),
+  );
   for (const [path, { dev }] of Object.entries(packages)) {
     if (path === '' || dev || !existsSync(join(root, path))) continue;
     cpSync(join(root, path), join(project, path), { recursive: true });
   }
-}
+});
 
-async function buildAndRun(bundler) {
+test.each(['turbopack', 'webpack'])('next build --%s: a route handler adds and processes a job', async (bundler) => {
   assert.doesNotMatch(run(process.execPath, [next, 'build', `--${bundler}`], options), /warning/i);
   const port = await freePort();
-  const server = spawn(process.execPath, [next, 'start', '-H', '127.0.0.1', '-p', port], {
+  const server = spawn(process.execPath, [next, 'start', '-H', '127.0.0.1', '-p', `${port}`], {
     ...options,
     stdio: 'inherit',
   });
@@ -52,14 +55,4 @@ async function buildAndRun(bundler) {
     server.kill('SIGKILL');
     await exited;
   }
-}
-
-try {
-  install();
-  for (const bundler of ['turbopack', 'webpack']) {
-    await step(`next build --${bundler}: a route handler adds and processes a job`, () => buildAndRun(bundler));
-  }
-} finally {
-  await broker.stop();
-  rmSync(project, { recursive: true });
-}
+});

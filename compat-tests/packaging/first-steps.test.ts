@@ -1,13 +1,13 @@
 /**
  * Runs every code block of the README and two quick starts in order, in a copy of the clone, as a newcomer would.
  * Only the ports are changed. The clone has an awkward path, and the shell has an application's variables.
- * Prints `ok PAGE` or `not ok PAGE: why`.
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ensureInstalled, root } from '../../scripts/project.mjs';
+import { afterEach, beforeAll, test } from 'vitest';
+import { root } from '../../scripts/project.mjs';
+import { killGroup, onExit, removeDirectory, temporaryDirectory } from '../harness/cleanup.ts';
 import { run } from '../harness/install.ts';
 import { freePort } from '../harness/ports.ts';
 import { until } from '../harness/wait.ts';
@@ -33,35 +33,19 @@ const clutter = {
 const startLimitMs = 120_000;
 const pageLimitMs = 400_000;
 
-const home = mkdtempSync(join(tmpdir(), 'samsa-first-steps-'));
-try {
-  const clone = cloneInto(home);
-  for (const [page, printed] of Object.entries(pages)) {
-    try {
-      await follow(page, clone, printed);
-      console.log(`ok ${page}`);
-    } catch (error) {
-      console.log(`not ok ${page}: ${String(error?.stack ?? error).replaceAll('\n', ' | ')}`);
-      process.exitCode = 1;
-    }
-    rmSync(join(clone, 'samsa-data'), { recursive: true, force: true });
-  }
-} finally {
-  rmSync(home, { recursive: true, force: true });
-}
+const clone = join(temporaryDirectory('first-steps'), 'OneDrive - Example, Inc', 'Zoë (work)', 'samsa');
 
-/** Copies the repository without its build output, which the first `npm start` creates. */
-function cloneInto(folder) {
-  const clone = join(folder, 'OneDrive - Example, Inc', 'Zoë (work)', 'samsa');
+// Copies the repository without its build output, which the first `npm start` creates.
+beforeAll(() => {
   for (const file of run('git', ['ls-files', '-co', '--exclude-standard', '-z']).split('\0').filter(Boolean)) {
     mkdirSync(dirname(join(clone, file)), { recursive: true });
     cpSync(join(root, file), join(clone, file));
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
-  return clone;
-}
+});
+afterEach(() => removeDirectory(join(clone, 'samsa-data')));
 
-async function follow(page, clone, printed) {
+test.each(Object.entries(pages))('%s', async (page, printed) => {
   const [port, httpPort] = [await freePort(), await freePort()];
   const env = {
     ...process.env,
@@ -77,14 +61,14 @@ async function follow(page, clone, printed) {
     .replaceAll(':8082', `:${httpPort}`);
   const blocks = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
   const paste = () => {
-    const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language, block))].join('\n');
+    const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language!, block!))].join('\n');
     const done = spawnSync('bash', ['-c', script], { cwd: clone, env, encoding: 'utf8', timeout: pageLimitMs });
     if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
     for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
   };
   if (page === 'docs/quick-start-node.md') return paste();
   // The README's first code block also contains `npm test`. It is skipped here, because CI runs it anyway.
-  const [, , start] = blocks.shift();
+  const [, , start = ''] = blocks.shift()!;
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
   // Where a page starts the published package, `npm start` runs this commit instead.
   if (![expected, 'npx samsa-kafka\n'].includes(start.replaceAll(/ +#.*/g, '')))
@@ -96,20 +80,21 @@ async function follow(page, clone, printed) {
     stdio: 'ignore',
     detached: true,
   });
+  const kill = onExit(() => killGroup(broker.pid!));
   try {
     const isReady = async () => (await fetch(`http://localhost:${httpPort}/ready`).catch(() => null))?.ok === true;
     await until('npm start to be ready', isReady, startLimitMs);
     paste();
   } finally {
-    process.kill(-broker.pid, 'SIGKILL');
+    kill();
   }
-}
+});
 
 /** Converts a code block to shell commands. A JavaScript block is saved to the file named in its first line. */
-function pasted(language, block) {
+function pasted(language: string, block: string): string {
   if (language === 'text') return ''; // sample output
   if (language === 'sh')
-    return `echo ${JSON.stringify(`--- ${block.split('\n')[0].replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;
+    return `echo ${JSON.stringify(`--- ${block.split('\n')[0]!.replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;
   const name = /^\/\/ (\S+)\n/.exec(block)?.[1];
   if (language !== 'js' || name === undefined) throw new Error(`a block of ${language} has no file's name: ${block}`);
   return `cat > ${name} <<'END OF BLOCK'\n${block}END OF BLOCK`;

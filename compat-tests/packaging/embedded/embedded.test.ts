@@ -7,27 +7,18 @@
  *   --short    leaves out Node 22, the oldest module resolution, and half of the suites of 100 tests
  */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { connect as connectTls } from 'node:tls';
-import { parseArgs } from 'node:util';
-import { ensureInstalled, root } from '../../../scripts/project.mjs';
-import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../../harness/install.ts';
+import { test } from 'vitest';
+import { root } from '../../../scripts/project.mjs';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import type { Command } from '../../harness/commands.ts';
+import { folder, installNode, npmInstall, run } from '../../harness/install.ts';
+import { isShort } from '../../harness/suite.ts';
+import { started } from '../support.ts';
 
-const { values: options } = parseArgs({ options: { short: { type: 'boolean', default: false } } });
 const tools = folder('packaging/embedded', 'node_modules');
 /** The directory that contains the repository's own development tools. */
 const ownTools = join(root, 'node_modules');
@@ -37,72 +28,54 @@ const MAX_TARBALL_BYTES = 5_000_000;
 const MAX_FILES = 300;
 const MAX_PACKAGES = 30;
 
-const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
+const project = temporaryDirectory('project');
 /**
  * The location of the npm installation that started this run. The same npm is used with every Node version under test.
  */
 const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
-let tarball;
-let failed = 0;
-try {
-  await scenario('npm pack: the tarball has the expected contents and size', pack);
-  await scenario(
-    'npm install: succeeds in an empty project with install scripts disabled and the engines check enabled',
-    install,
-  );
-  await scenario('docs/quick-start-node.md: the example passes with vitest', () =>
-    runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest),
-  );
-  await scenario('docs/testing.md: greetings.test.js passes with jest', () =>
-    runExample('docs/testing.md', 'greetings.test.js', jest),
-  );
-  await scenario('docs/testing.md: billing.test.mjs passes with vitest', () =>
-    runExample('docs/testing.md', 'billing.test.mjs', vitest),
-  );
-  for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
-    await scenario(`docs/testing.md: ${file} passes with node:test`, () =>
-      runExample('docs/testing.md', file, nodeTest),
-    );
-  }
-  for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) =>
-    /\.test\.[cm]js$/.test(name),
-  )) {
-    await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
-  }
-  for (const moduleResolution of ['node16', 'bundler', ...(options.short ? [] : ['node10'])]) {
-    await scenario(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
-  }
-  await scenario('worker threads, HTTP, fake timers and OpenTelemetry work in a CommonJS jest project', () => {
-    jest(join('jest', 'package.test.js'));
-  });
-  for (const [runner, runIt, ending, short] of [
-    ['vitest', vitest, 'mjs', 'hundred-kafkajs'],
-    ['jest', jest, 'js', 'hundred'],
-  ]) {
-    for (const suite of options.short ? [short] : ['hundred', 'hundred-kafkajs']) {
-      const file = join(runner, `${suite}.test.${ending}`);
-      await scenario(`${file}: 100 tests pass when the broker is reset before each one`, () => runHundred(runIt, file));
-    }
-  }
-  await scenario('npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () =>
-    npxStart(project, 'npx', [], process.env),
-  );
-  if (!options.short) await onOtherNode('22', () => nodeOfPackage('harness/node/22'));
-  await onOtherNode('24', newestLtsNode);
-} finally {
-  rmSync(project, { recursive: true, force: true });
-}
-process.exitCode = failed === 0 ? 0 : 1;
+let tarball: string;
 
-async function scenario(name, work) {
-  try {
-    const note = await work();
-    console.log(`ok ${name}${note === undefined ? '' : ` (${note})`}`);
-  } catch (error) {
-    failed += 1;
-    console.log(`not ok ${name}: ${String(error?.stack ?? error).replaceAll('\n', ' | ')}`);
+test('npm pack: the tarball has the expected contents and size', pack);
+
+test('npm install: succeeds in an empty project with install scripts disabled and the engines check enabled', install);
+
+test('docs/quick-start-node.md: the example passes with vitest', () =>
+  runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest));
+
+test('docs/testing.md: greetings.test.js passes with jest', () =>
+  runExample('docs/testing.md', 'greetings.test.js', jest));
+
+test('docs/testing.md: billing.test.mjs passes with vitest', () =>
+  runExample('docs/testing.md', 'billing.test.mjs', vitest));
+for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
+  test(`docs/testing.md: ${file} passes with node:test`, () => runExample('docs/testing.md', file, nodeTest));
+}
+for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) =>
+  /\.test\.[cm]js$/.test(name),
+)) {
+  test(`node:test ${process.version}: ${file}`, () => nodeTest(file));
+}
+for (const moduleResolution of ['node16', 'bundler', 'node10'] as const) {
+  if (isShort && moduleResolution === 'node10') continue;
+  test(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
+}
+test('worker threads, HTTP, fake timers and OpenTelemetry work in a CommonJS jest project', () => {
+  jest(join('jest', 'package.test.js'));
+});
+for (const [runner, runIt, ending, short] of [
+  ['vitest', vitest, 'mjs', 'hundred-kafkajs'],
+  ['jest', jest, 'js', 'hundred'],
+] as const) {
+  for (const suite of isShort ? [short] : ['hundred', 'hundred-kafkajs']) {
+    const file = join(runner, `${suite}.test.${ending}`);
+
+    test(`${file}: 100 tests pass when the broker is reset before each one`, () => runHundred(runIt, file));
   }
 }
+test('npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () => npxStart(project, ['npx'], process.env));
+
+if (!isShort) testOnNode('22', '22');
+testOnNode('24', 'lts');
 
 /** Packs a copy of the repository, because packing writes type declarations that would interfere with other suites. */
 function pack() {
@@ -113,11 +86,11 @@ function pack() {
     cpSync(join(root, name), join(clone, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
-  const [packed] = JSON.parse(
+  const [packed]: [{ filename: string; size: number; files: { path: string }[] }] = JSON.parse(
     run('npm', ['pack', '--json', '--silent', '--pack-destination', project], { cwd: clone }).replace(/^[^[]*/, ''),
   );
   const paths = packed.files.map(({ path }) => path);
-  const linked = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=\]\()[^)#:]+(?=[)#])/g);
+  const linked = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=\]\()[^)#:]+(?=[)#])/g)!;
   for (const path of linked) assert.ok(paths.includes(path), `the README links to ${path}, which is not packed`);
   const stray = paths.filter(
     (path) =>
@@ -133,25 +106,27 @@ function pack() {
   assert.ok(paths.length <= MAX_FILES, `the tarball has ${paths.length} files`);
   rmSync(clone, { recursive: true });
   tarball = join(project, packed.filename);
-  return `${packed.size} bytes, ${paths.length} files`;
+  console.log(`${packed.size} bytes, ${paths.length} files`);
 }
 
 function install() {
   writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
   const options = ['--ignore-scripts', '--engine-strict', '--no-audit', '--no-fund'];
   inProject('npm', ['install', ...options, tarball]);
-  const { packages } = JSON.parse(readFileSync(join(project, 'node_modules', '.package-lock.json'), 'utf8'));
+  const { packages }: { packages: Record<string, { hasInstallScript?: boolean }> } = JSON.parse(
+    readFileSync(join(project, 'node_modules', '.package-lock.json'), 'utf8'),
+  );
   const names = Object.keys(packages);
   assert.ok(names.length <= MAX_PACKAGES, names.join(' '));
-  const withScripts = names.filter((name) => packages[name].hasInstallScript);
+  const withScripts = names.filter((name) => packages[name]!.hasInstallScript);
   assert.deepEqual(withScripts, []);
   npmInstall('packaging/embedded');
   furnish(project);
-  return `${names.length} packages`;
+  console.log(`${names.length} packages`);
 }
 
 /** Adds the test files and the dependencies other than Samsa to a project. */
-function furnish(directory) {
+function furnish(directory: string): void {
   for (const name of beside) symlinkSync(join(tools, name), join(directory, 'node_modules', name));
   for (const name of ['vitest', '@opentelemetry'])
     symlinkSync(join(ownTools, name), join(directory, 'node_modules', name));
@@ -162,62 +137,60 @@ function furnish(directory) {
  * Does a fresh install with the given Node, with install scripts enabled but no compiler or Python available. Then runs
  * the examples and the CLI.
  */
-async function onOtherNode(name, binary) {
-  const directory = mkdtempSync(join(tmpdir(), `samsa-node-${name}-`));
-  try {
-    const node = binary();
-    const PATH = join(directory, 'bin');
+function testOnNode(name: string, version: '22' | 'lts'): void {
+  const directory = temporaryDirectory(`node-${name}`);
+  const PATH = join(directory, 'bin');
+  const node = join(PATH, 'node');
+  const env = { ...environment(), PATH };
+  const there = (...args: string[]) => runIn(directory, node, args, env);
+
+  test(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
     mkdirSync(PATH);
-    symlinkSync(node, join(PATH, 'node'));
+    symlinkSync(installNode(version), node);
     symlinkSync('/bin/sh', join(PATH, 'sh'));
-    const env = { ...environment(), PATH };
-    const there = (...args) => runIn(directory, node, args, env);
-    await scenario(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
-      // Copy the lockfile too, so that npm does not have to resolve the dependency versions again.
-      for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
-        cpSync(join(project, name), join(directory, name));
-      }
-      there(join(npm, 'npm-cli.js'), 'install', '--engine-strict', '--no-audit', '--no-fund', '--prefer-offline');
-      furnish(directory);
-      cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
-    });
-    await scenario(`Node ${name}: the documented jest example and the dependency-free tests pass`, () => {
-      there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
-      there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
-    });
-    await scenario(`Node ${name}: npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM`, () =>
-      npxStart(directory, node, [join(npm, 'npx-cli.js')], env),
-    );
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+    // Copy the lockfile too, so that npm does not have to resolve the dependency versions again.
+    for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
+      cpSync(join(project, name), join(directory, name));
+    }
+    there(join(npm, 'npm-cli.js'), 'install', '--engine-strict', '--no-audit', '--no-fund', '--prefer-offline');
+    furnish(directory);
+    cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
+  });
+
+  test(`Node ${name}: the documented jest example and the dependency-free tests pass`, () => {
+    there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
+    there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
+  });
+
+  test(`Node ${name}: npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM`, () =>
+    npxStart(directory, [node, join(npm, 'npx-cli.js')], env));
 }
 
 /** Runs the code example on a documentation page whose first line is a comment containing the given file name. */
-function runExample(page, file, runIt) {
+function runExample(page: string, file: string, runIt: (file: string) => unknown): void {
   const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
   const found = [...blocks].filter(([, , name]) => name === file);
   assert.equal(found.length, 1, `${page} has ${found.length} examples that begin with // ${file}`);
-  writeFileSync(join(project, file), found[0][1]);
+  writeFileSync(join(project, file), found[0]![1]!);
   runIt(file);
 }
 
-function vitest(file) {
+function vitest(file: string) {
   return node([join(ownTools, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=60000', '--hookTimeout=60000', file]);
 }
 
-function jest(file) {
+function jest(file: string) {
   // Raise the test timeout, because the default of 5 s is too short on a busy machine. Select the test by path, because
   // a plain file name is treated as a pattern and could also match folder names.
   const options = ['--testTimeout', '60000', '--rootDir', project, '--runTestsByPath', file];
   return node([join(tools, 'jest', 'bin', 'jest.js'), ...options]);
 }
 
-function nodeTest(file, binary = process.execPath) {
-  inProject(binary, ['--test', file]);
+function nodeTest(file: string): void {
+  node(['--test', file]);
 }
 
-function compile(moduleResolution) {
+function compile(moduleResolution: 'node16' | 'bundler' | 'node10'): void {
   const [module, files] = {
     node16: ['node16', ['types.mts', 'types.cts']],
     // `bundler` module resolution does not support `import … = require`.
@@ -234,12 +207,12 @@ function compile(moduleResolution) {
   node([join(moduleResolution === 'node10' ? tools : ownTools, 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.json']);
 }
 
-function runHundred(runIt, file) {
+function runHundred(runIt: typeof jest, file: string): void {
   const { stdout, stderr } = runIt(file);
   assert.match(stdout + stderr, /100 passed/);
 }
 
-async function npxStart(directory, command, before, env) {
+async function npxStart(directory: string, npx: Command, env: NodeJS.ProcessEnv) {
   const data = join(directory, 'data');
   mkdirSync(data);
   // Uses a Java keystore, to exercise the packages that parse it.
@@ -254,39 +227,23 @@ async function npxStart(directory, command, before, env) {
     'ssl.key.password': 'keypass',
   };
   const set = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
-  const args = [...before, '--no-install', 'samsa-kafka', 'start', ...set];
-  const child = spawn(command, args, { cwd: directory, env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-  const ended = new Promise((resolve) => child.once('close', resolve));
-  const lines = [];
-  const timer = setTimeout(() => process.kill(-child.pid, 'SIGKILL'), 90_000);
-  try {
-    const [address, tlsPort] = await new Promise((resolve, reject) => {
-      const look = (line) => {
-        lines.push(line);
-        const [, http] = /(http:\/\/127\.0\.0\.1:\d+)/.exec(line) ?? [];
-        const tls = lines.map((each) => /SSL:\/\/127\.0\.0\.1:([1-9]\d*)/.exec(each)?.[1]).find(Boolean);
-        if (http !== undefined) resolve([http, Number(tls)]);
-      };
-      for (const stream of [child.stdout, child.stderr]) createInterface({ input: stream }).on('line', look);
-      ended.then(() => reject(new Error(`it ended: ${lines.join(' | ')}`)));
-    });
-    const produced = await fetch(`${address}/produce`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ topic: 't', value: 'v' }),
-    });
-    assert.equal(produced.status, 200);
-    assert.equal(await commonName(tlsPort), 'broker');
-    process.kill(-child.pid, 'SIGTERM');
-    await ended;
-    assert.ok(existsSync(join(data, '.kafka_cleanshutdown')), `no clean stop: ${lines.join(' | ')}`);
-  } finally {
-    clearTimeout(timer);
-  }
+  const HTTP = /http:\/\/127\.0\.0\.1:[1-9]\d*/;
+  const broker = await started([...npx, '--no-install', 'samsa-kafka', 'start', ...set], HTTP, { cwd: directory, env });
+  const [address] = HTTP.exec(broker.log())!;
+  const tlsPort = Number(/SSL:\/\/127\.0\.0\.1:([1-9]\d*)/.exec(broker.log())?.[1]);
+  const produced = await fetch(`${address}/produce`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 't', value: 'v' }),
+  });
+  assert.equal(produced.status, 200);
+  assert.equal(await commonName(tlsPort), 'broker');
+  await broker.stop();
+  assert.ok(existsSync(join(data, '.kafka_cleanshutdown')), `no clean stop: ${broker.log()}`);
 }
 
 /** The common name of the certificate that a listener presents. */
-function commonName(port) {
+function commonName(port: number) {
   return new Promise((resolve, reject) => {
     const socket = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
       resolve(socket.getPeerCertificate().subject.CN);
@@ -296,11 +253,11 @@ function commonName(port) {
   });
 }
 
-function node(args) {
+function node(args: string[]) {
   return inProject(process.execPath, args);
 }
 
-function inProject(command, args) {
+function inProject(command: string, args: string[]) {
   return runIn(project, command, args, environment());
 }
 
@@ -309,7 +266,7 @@ function environment() {
 }
 
 /** Runs a command in `cwd`. If the command fails, throws an error that includes its output. */
-function runIn(cwd, command, args, env) {
+function runIn(cwd: string, command: string, args: string[], env: NodeJS.ProcessEnv) {
   const done = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 120_000, env });
   if (done.error !== undefined) throw done.error;
   if (done.status !== 0)

@@ -8,7 +8,7 @@ import { installed } from '../../../scripts/release/install.mjs';
  * @param flags select the platform, as in `['--os=win32', '--cpu=x64']`
  * @returns the path of the `samsa` command's script
  */
-export async function packageFor(flags, directory) {
+export async function packageFor(flags: string[], directory: string): Promise<string> {
   const dependencies = await installed(`package${flags.join('')}`, root, ['--omit=dev', ...flags]);
   cpSync(join(dependencies, 'node_modules'), join(directory, 'node_modules'), { recursive: true });
   for (const name of ['dist', 'package.json']) cpSync(join(root, name), join(directory, name), { recursive: true });

@@ -1,8 +1,7 @@
 /** Unpacks Debian 13 packages into a cached directory, without installing or running any of them. Needs root. */
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { aptInstall } from '../../harness/chromium.ts';
-import { cache, once, run } from '../../harness/install.ts';
+import { aptInstall, cache, once, run } from '../../harness/install.ts';
 
 /** Arguments: the root, the shared directory, the working directory and the command. */
 const ENTER = `set -e; root=$1 shared=$2 cwd=$3; shift 3
@@ -11,12 +10,12 @@ mkdir -p "$root/tmp"; cp /etc/hosts /etc/passwd "$root/etc/"
 exec chroot "$root" /usr/bin/env -C "$cwd" "$@"`;
 
 /** Returns the arguments with which `unshare` runs a command in `root`, where the directory `shared` is mounted too. */
-export function inRoot(root, shared, cwd, command) {
+export function inRoot(root: string, shared: string, cwd: string, command: string[]): string[] {
   return ['--mount', '--propagation', 'private', 'sh', '-c', ENTER, 'sh', root, shared, cwd, ...command];
 }
 
 /** Returns the root directory. Change `name` whenever the packages change. */
-export function debianRoot(name, packages, architecture = 'amd64') {
+export function debianRoot(name: string, packages: string[], architecture = 'amd64'): string {
   const directory = join(cache, `debian-${name}`);
   once(`debian-${name}`, [], directory, () => {
     if (!existsSync('/usr/bin/mmdebstrap')) aptInstall('mmdebstrap', 'debian-archive-keyring');

@@ -2,29 +2,28 @@
  * `npm run test:compat -- windows`: runs the Windows build under Wine, with clients on Linux. Needs root.
  *
  *   --minutes N   the length of the soak test (20)
- *   --only REGEX  selects scenarios by name
  *
  * Unlike Windows, Wine can rename a directory that has open files. The `windows` disk profile covers that rule.
  */
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { afterEach, beforeAll, beforeEach, test } from 'vitest';
 import { nodeOf, programOf } from '../../../scripts/release/program.mjs';
 import { buildSingleFile } from '../../../scripts/release/single-file.mjs';
-import { folder, npmInstall, pythonWith } from '../../harness/install.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { outputOf } from '../../harness/commands.ts';
+import { folder, pythonWith } from '../../harness/install.ts';
 import { freePort, isUnused } from '../../harness/ports.ts';
-import { leave, until } from '../../harness/wait.ts';
-import { CODEC_TOPICS, kafkajs, output, scenario } from '../artefacts/support.mjs';
-import { packageFor } from './package-for.mjs';
-import { Wine, windowsPath } from './wine.mjs';
-import { brokerArguments, Workload } from './workload.mjs';
+import { suiteOptions } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
+import { CODEC_TOPICS, kafkajs } from '../support.ts';
+import { packageFor } from './package-for.ts';
+import { type WindowsProgram, Wine, windowsPath } from './wine.ts';
+import { SETTINGS, Workload } from './workload.ts';
 
-const { values: options } = parseArgs({
-  options: { minutes: { type: 'string', default: '20' }, only: { type: 'string', default: '' } },
-});
+const options = suiteOptions({ minutes: { type: 'string', default: '20' } });
 const PROBLEM = /"level":"(error|fatal)".*/;
 const LOG_LINES = 30;
 /** A KIP-848 consumer, which makes the broker compute a metadata hash. Arguments: the address and a topic. */
@@ -36,76 +35,85 @@ message = consumer.poll(120)
 assert message is not None and message.error() is None, message and message.error()
 consumer.close()`;
 
-const home = mkdtempSync(join(tmpdir(), 'samsa-windows-'));
+const home = temporaryDirectory('windows');
 const node = join(home, 'node.exe');
-copyFileSync((await nodeOf('windows-x64')).binary, node);
-copyFileSync(folder('packaging/platforms', 'scanner.mjs'), join(home, 'scanner.mjs'));
 const WINDOWS = ['--os=win32', '--cpu=x64'];
-const samsa = [node, windowsPath(await packageFor(WINDOWS, join(home, 'package')))];
-const wine = new Wine(home);
-let programs = [];
+const programs: WindowsProgram[] = [];
+let samsa: string[];
+let wine: Wine;
+/** Each scenario has its own data directory and port, and the arguments that start a broker there. */
+let data: string;
+let port: number;
+let args: string[];
 
-function start(command) {
-  programs.push(wine.start(command));
-  return programs.at(-1);
+beforeAll(async () => {
+  copyFileSync((await nodeOf('windows-x64')).binary, node);
+  copyFileSync(folder('packaging/platforms', 'scanner.mjs'), join(home, 'scanner.mjs'));
+  samsa = [node, windowsPath(await packageFor(WINDOWS, join(home, 'package')))];
+  wine = new Wine(home);
+});
+
+beforeEach(async () => {
+  data = windowsPath(mkdtempSync(join(home, 'data-')));
+  port = await freePort();
+  args = brokerArguments(data, port);
+});
+
+afterEach(async ({ task }) => {
+  // The soak leaves dozens of killed brokers, of which only the most recent matter.
+  if (task.result?.state === 'fail') programs.slice(-3).forEach(printEndOfLog);
+  for (const program of programs.splice(0)) await program.stop('SIGKILL');
+});
+
+function brokerArguments(directory: string, port: number): string[] {
+  const settings = [`log.dirs=${directory}`, `listeners=PLAINTEXT://127.0.0.1:${port}`, ...SETTINGS];
+  return ['start', ...settings.flatMap((setting) => ['--set', setting])];
 }
 
-async function ready(command) {
+function start(command: string[]): WindowsProgram {
+  programs.push(wine.start(command));
+  return programs.at(-1)!;
+}
+
+async function ready(command: string[]) {
   const broker = start(command);
   await broker.printed(/ready after/);
   return broker;
 }
 
-/** Prints the last lines of a program's output as comments. */
-function printEndOfLog(program) {
-  console.log(`# ${program.isRunning() ? 'running' : 'exited'}: ${program.command.join(' ')}`);
-  for (const line of program.log().trimEnd().split('\n').slice(-LOG_LINES)) console.log(`#   ${line}`);
-}
-
-/** Runs a scenario with its own data directory and port. */
-async function each(name, work) {
-  if (!new RegExp(options.only).test(name)) return;
-  const [data, port] = [windowsPath(mkdtempSync(join(home, 'data-'))), await freePort()];
-  await scenario(`windows: ${name}`, () =>
-    work({ data, port, args: brokerArguments(data, port) }).catch((error) => {
-      console.log(`# failed at ${new Date().toISOString()}`);
-      // The soak leaves dozens of killed brokers, of which only the most recent matter.
-      programs.slice(-3).forEach(printEndOfLog);
-      throw error;
-    }),
-  );
-  for (const program of programs) await program.stop('SIGKILL');
-  programs = [];
+function printEndOfLog(program: WindowsProgram): void {
+  console.log(`${program.isRunning() ? 'running' : 'exited'}: ${program.command.join(' ')}`);
+  console.log(program.log().trimEnd().split('\n').slice(-LOG_LINES).join('\n'));
 }
 
 /** Writes with each codec, has the broker recompress the batches, and reads them after a graceful restart. */
-async function servesClients(command, { port, args }) {
+async function servesClients(command: string[]) {
   const address = `127.0.0.1:${port}`;
   for (const codec of ['lz4', 'snappy']) {
     const broker = await ready([...command, ...args, '--set', `compression.type=${codec}`]);
     const topics = CODEC_TOPICS.map((topic) => `${codec}.${topic}`);
     await kafkajs('produce', address, topics);
     await kafkajs('consume', address, [...new Set([...topics, ...CODEC_TOPICS.map((topic) => `lz4.${topic}`)])]);
-    if (codec === 'lz4') await output([pythonWith('clients/librdkafka'), '-c', NEW_CONSUMER, address, topics[0]]);
+    if (codec === 'lz4') await outputOf([pythonWith('clients/librdkafka'), '-c', NEW_CONSUMER, address, topics[0]!]);
     assert.equal(await broker.stop('SIGINT'), 0, broker.log());
     assert.doesNotMatch(broker.log(), PROBLEM);
   }
 }
 
-await each('the npm package serves kafkajs and librdkafka', (run) => servesClients(samsa, run));
+test('the npm package serves kafkajs and librdkafka', () => servesClients(samsa));
 
-await each('the package works without any native library', async (run) => {
+test('the package works without any native library', async () => {
   const main = await packageFor([...WINDOWS, '--omit=optional'], join(home, 'portable'));
-  await servesClients([node, windowsPath(main)], run);
+  await servesClients([node, windowsPath(main)]);
 });
 
-await each('the executable serves kafkajs and librdkafka', async (run) => {
+test('the executable serves kafkajs and librdkafka', async () => {
   const executable = join(home, 'samsa.exe');
   await buildSingleFile('windows-x64', await programOf('windows-x64'), executable);
-  await servesClients([executable], run);
+  await servesClients([executable]);
 });
 
-await each('a second broker on the same directory refuses to start', async ({ data, args }) => {
+test('a second broker on the same directory refuses to start', async () => {
   const first = await ready([...samsa, ...args]);
   const second = start([...samsa, ...brokerArguments(data, await freePort())]);
   await second.printed(/is in use by another broker|ready after/);
@@ -115,7 +123,7 @@ await each('a second broker on the same directory refuses to start', async ({ da
   await ready([...samsa, ...args]);
 });
 
-await each('a checkpoint that another program holds for 8 s is written afterwards', async ({ data, port, args }) => {
+test('a checkpoint that another program holds for 8 s is written afterwards', async () => {
   const broker = await ready([...samsa, ...args]);
   const workload = await Workload.start(port);
   const scanner = start([node, 'scanner.mjs', `${data}\\replication-offset-checkpoint`, '8000']);
@@ -126,7 +134,7 @@ await each('a checkpoint that another program holds for 8 s is written afterward
   assert.doesNotMatch(broker.log(), PROBLEM);
 });
 
-await each('Ctrl-C shuts down --brokers 3 gracefully', async ({ data, port }) => {
+test('Ctrl-C shuts down --brokers 3 gracefully', async () => {
   const listeners = `listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${port}`;
   const command = [...samsa, 'start', '--brokers', '3', '--set', listeners, '--data-dir', data];
   const cluster = start(command);
@@ -138,7 +146,7 @@ await each('Ctrl-C shuts down --brokers 3 gracefully', async ({ data, port }) =>
   assert.equal(listing.log().match(/\.kafka_cleanshutdown/g)?.length, 3, listing.log());
 });
 
-await each('soak: retention, compaction, deletions, kills and a scanner', async ({ data, port, args }) => {
+test('soak: retention, compaction, deletions, kills and a scanner', async () => {
   const endMs = Date.now() + Number(options.minutes) * 60_000;
   let broker = await ready([...samsa, ...args]);
   const scanner = start([node, 'scanner.mjs', data]);
@@ -167,7 +175,7 @@ await each('soak: retention, compaction, deletions, kills and a scanner', async 
   assert.doesNotMatch(broker.log(), PROBLEM);
   await workload.close();
   assert.ok(counts.compacted > 0 && counts.expired > 0, JSON.stringify(counts));
-  return `${kills} kills, ${scanner.log().match(/holding/g).length} files held, records: ${JSON.stringify(counts)}`;
+  console.log(
+    `${kills} kills, ${scanner.log().match(/holding/g)!.length} files held, records: ${JSON.stringify(counts)}`,
+  );
 });
-
-leave();

@@ -5,9 +5,10 @@
 import { spawn } from 'node:child_process';
 import { closeSync, cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { onExit } from '../../harness/cleanup.ts';
 import { cache, once, run } from '../../harness/install.ts';
 import { until } from '../../harness/wait.ts';
-import { debianRoot, inRoot } from './debian.mjs';
+import { debianRoot, inRoot } from './debian.ts';
 
 const ENVIRONMENT = {
   PATH: '/usr/sbin:/usr/bin:/sbin:/bin',
@@ -18,7 +19,9 @@ const ENVIRONMENT = {
 };
 const LOCALE = '/usr/lib/locale/C.utf8';
 
-export const windowsPath = (path) => `Z:${path.replaceAll('/', '\\')}`;
+export const windowsPath = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
+
+export type WindowsProgram = ReturnType<Wine['start']>;
 
 export class Wine {
   #root = debianRoot('wine', ['wine64', 'wine', 'dash', 'coreutils']);
@@ -27,10 +30,10 @@ export class Wine {
   #prefix = '/prefix';
 
   /**
-   * Starts Wine. When this process exits, all Windows programs are ended and `shared` is deleted.
+   * Starts Wine. When this process exits, all Windows programs are ended.
    * @param shared the only directory that Windows programs can see, at `windowsPath(shared)`
    */
-  constructor(shared) {
+  constructor(shared: string) {
     this.#shared = shared;
     mkdirSync(join(shared, 'output'), { recursive: true });
     // Without the locale that LANG names, Wine can create only files with ASCII names.
@@ -50,14 +53,13 @@ export class Wine {
     rmSync(join(this.#root, this.#prefix, 'wineserver'), { force: true });
     // Keep the server, so that killing a program does not restart Wine.
     this.#runNow('/usr/lib/wine/wineserver64', '--persistent');
-    process.once('exit', () => {
+    onExit(() => {
       this.#runNow('/usr/lib/wine/wineserver64', '--kill');
-      for (const path of [shared, join(this.#root, this.#prefix)]) rmSync(path, { recursive: true, force: true });
+      rmSync(join(this.#root, this.#prefix), { recursive: true, force: true });
     });
-    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
   }
 
-  #runNow(...command) {
+  #runNow(...command: string[]): void {
     run('unshare', inRoot(this.#root, this.#shared, '/', command), {
       env: { ...ENVIRONMENT, WINEPREFIX: this.#prefix },
       stdio: 'ignore',
@@ -68,7 +70,7 @@ export class Wine {
    * Starts a Windows program. Its output goes to a file, because Node under Wine cannot use a Unix pipe. Wine turns
    * SIGINT into Ctrl-C.
    */
-  start(command, { cwd = this.#shared, env = {} } = {}) {
+  start(command: string[], { cwd = this.#shared, env = {} } = {}) {
     const path = join(this.#shared, 'output', String(this.#count++));
     const output = openSync(path, 'a');
     const child = spawn('unshare', inRoot(this.#root, this.#shared, cwd, ['/usr/lib/wine/wine64', ...command]), {
@@ -86,12 +88,12 @@ export class Wine {
       isRunning,
       exited,
       /** Sends a signal, and resolves to the exit code. */
-      stop(signal) {
+      stop(signal: NodeJS.Signals) {
         child.kill(signal);
         return exited;
       },
-      async printed(pattern) {
-        await until(pattern, () => pattern.test(log()) || !isRunning(), 300_000);
+      async printed(pattern: RegExp) {
+        await until(`${pattern}`, () => pattern.test(log()) || !isRunning(), 300_000);
         if (!pattern.test(log())) throw new Error(`${command[0]} exited without printing ${pattern}: ${log()}`);
       },
     };
