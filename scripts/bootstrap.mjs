@@ -32,7 +32,7 @@ export function ensureInstalled() {
 
 /**
  * Builds `dist/` if it is missing or out of date.
- * @param assetsOnly whether the worker scripts and the console are enough, as they are when Samsa runs from source
+ * With `assetsOnly`, it builds only the worker scripts and the console, which Samsa needs to run from source.
  */
 export async function ensureBuilt({ assetsOnly = false } = {}) {
   refreshIndexes();
@@ -70,6 +70,10 @@ function hashOfSources() {
   return hash.digest('hex');
 }
 
+/**
+ * @param {import('node:crypto').Hash} hash
+ * @param {string} path
+ */
 function addToHash(hash, path) {
   const full = join(root, path);
   if (!existsSync(full)) return;

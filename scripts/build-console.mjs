@@ -3,6 +3,8 @@
  * compress it. File names contain a content hash, so browsers can cache them. Fails if the console exceeds its size
  * budget.
  */
+
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -20,6 +22,7 @@ const OTHER_INPUTS = [
   'scripts/build/packages.mjs',
 ];
 
+/** @satisfies {import('esbuild').BuildOptions} */
 const settings = {
   absWorkingDir: root,
   entryPoints: { main: 'console/main.tsx', icon: 'console/icon.svg' },
@@ -40,7 +43,11 @@ const settings = {
   logLevel: 'warning',
 };
 
-/** Builds the console, and returns the packages whose code is bundled into it. */
+/**
+ * Builds the console, and returns the packages whose code is bundled into it.
+ * @param {typeof import('esbuild')} esbuild
+ * @returns {Promise<string[]>}
+ */
 export async function buildConsole(esbuild) {
   // Bundling and compressing the libraries takes seconds, so the result is cached. A quick build without them shows
   // whether the console has changed, including the modules that it shares with the broker.
@@ -55,6 +62,10 @@ export async function buildConsole(esbuild) {
   return JSON.parse(readFileSync(join(built, 'packages.json'), 'utf8'));
 }
 
+/**
+ * @param {typeof import('esbuild')} esbuild
+ * @param {string} directory
+ */
 async function bundle(esbuild, directory) {
   const { outputFiles, metafile } = await esbuild.build(settings);
   mkdirSync(directory, { recursive: true });
@@ -75,17 +86,20 @@ async function bundle(esbuild, directory) {
   return packages;
 }
 
-/** Renders `console/index.html` with links to the files needed on first load. */
+/**
+ * Renders `console/index.html` with links to the files needed on first load.
+ * @param {import('esbuild').Metafile['outputs']} outputs
+ */
 function page(outputs) {
-  const [script, { cssBundle, imports }] = Object.entries(outputs).find(
-    ([, { entryPoint }]) => entryPoint === 'console/main.tsx',
-  );
+  const [script, main] = Object.entries(outputs).find(([, { entryPoint }]) => entryPoint === 'console/main.tsx') ?? [];
   const icon = Object.keys(outputs).find((path) => path.endsWith('.svg'));
-  const chunks = imports.filter(({ kind }) => kind === 'import-statement').map(({ path }) => path);
+  assert.ok(script && main?.cssBundle && icon);
+  const chunks = main.imports.filter(({ kind }) => kind === 'import-statement').map(({ path }) => path);
+  /** @param {string} path */
   const address = (path) => `console/${basename(path)}`;
   const head = [
     `<link rel="icon" href="${address(icon)}">`,
-    `<link rel="stylesheet" href="${address(cssBundle)}">`,
+    `<link rel="stylesheet" href="${address(main.cssBundle)}">`,
     ...chunks.map((path) => `<link rel="modulepreload" href="${address(path)}">`),
     `<script type="module" src="${address(script)}"></script>`,
   ];

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { ensureInstalled, root } from './bootstrap.mjs';
 import { refreshIndexes } from './indexes.mjs';
 
+/** @type {Record<string, [bin: string, ...args: string[]]>} */
 const checks = {
   'format and lint': ['@biomejs/biome/bin/biome', 'check', '--error-on-warnings'],
   types: ['typescript/bin/tsc'],

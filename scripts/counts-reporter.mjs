@@ -1,11 +1,19 @@
-/** A vitest reporter that writes the test counts to the file named by SAMSA_TEST_COUNTS, for scripts/test.mjs. */
+/** A vitest reporter that writes the test counts to the file named by SAMSA_TEST_COUNTS, for scripts/vitest.mjs. */
 import { writeFileSync } from 'node:fs';
 
 export default class CountsReporter {
+  /**
+   * @param {import('vitest/node').TestModule[]} modules
+   * @param {unknown[]} unhandledErrors
+   */
   onTestRunEnd(modules, unhandledErrors) {
     let passed = 0;
     let failed = unhandledErrors.length;
     for (const module of modules) {
+      // `.ci/run` lists the slowest compatibility suites, each of which is a named project.
+      const { collectDuration, duration } = module.diagnostic();
+      const { name } = module.project;
+      if (name !== '') console.log(`# ${name} took ${Math.round((collectDuration + duration) / 1000)} s`);
       // Count module-level errors as failures too. They occur when a test file cannot be imported or one of its hooks
       // fails.
       failed += module.errors().length;
@@ -16,6 +24,6 @@ export default class CountsReporter {
         else if (state !== 'skipped') failed += 1;
       }
     }
-    writeFileSync(process.env.SAMSA_TEST_COUNTS, JSON.stringify({ passed, failed }));
+    writeFileSync(process.env.SAMSA_TEST_COUNTS ?? '', JSON.stringify({ passed, failed }));
   }
 }

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+/** @param {import('vitest/node').TestProject} project */
 export function setup({ vitest }) {
   const args = usesPackage(vitest.state.getPaths()) ? [] : ['--assets'];
   execFileSync(process.execPath, [join(import.meta.dirname, 'build.mjs'), ...args], { stdio: 'inherit' });
@@ -14,13 +15,14 @@ export function setup({ vitest }) {
 /**
  * Whether the tests or their helpers mention `dist` or start a program. If this misses a use, the test fails with a
  * missing file, because every build removes the outdated one.
+ * @param {string[]} tests
  */
 function usesPackage(tests) {
   const files = new Set(tests);
   for (const file of files) {
     const source = existsSync(file) ? readFileSync(file, 'utf8') : '';
     if (/\bdist\b|node:child_process/.test(source)) return true;
-    for (const [, path] of source.matchAll(/(?:from |import\()'(\.[^']+\.\w+)'/g)) {
+    for (const [, path = ''] of source.matchAll(/(?:from |import\()'(\.[^']+\.\w+)'/g)) {
       if (!/\.\.\/(src|protocol)\//.test(path)) files.add(join(file, '..', path));
     }
   }

@@ -47,6 +47,7 @@ async function campaign() {
       banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
       logLevel: 'error',
     });
+    /** @type {import('node:child_process').SpawnSyncOptions} */
     const options = { stdio: 'inherit', env: { ...process.env, TMPDIR: copy } };
     return spawnSync(process.execPath, [outfile, '--build', copy, ...args.slice(1)], options).status;
   } finally {

@@ -31,6 +31,7 @@ export function refreshIndexes() {
   });
 }
 
+/** @param {string} path */
 function readIfThere(path) {
   try {
     return readFileSync(path, 'utf8');

@@ -6,7 +6,11 @@ import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** Runs npm in a directory, and exits if it fails. */
+/**
+ * Runs npm in a directory, and exits if it fails.
+ * @param {string[]} given
+ * @param {string} cwd
+ */
 export function npm(given, cwd) {
   const args = [...given, '--no-audit', '--no-fund', '--loglevel=warn'];
   // When this script is run through npm, `npm_execpath` holds the path of that npm. Otherwise, use the npm on the PATH.
@@ -15,6 +19,7 @@ export function npm(given, cwd) {
   const command = viaNpm ? process.execPath : process.platform === 'win32' ? 'npm.cmd' : 'npm';
   // Redirect npm's output to stderr, because stdout is reserved for the output of the user's command, such as the
   // broker log or the test summary.
+  /** @type {import('node:child_process').StdioOptions} */
   const stdio = ['ignore', 2, 2];
   const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
     cwd,
@@ -32,6 +37,9 @@ export function npm(given, cwd) {
 /**
  * Returns the cache directory for `key`, calling `fill` to populate it on first use. Safe to call from several
  * processes concurrently. `npm ci` clears the cache.
+ * @param {string} name
+ * @param {string} key
+ * @param {(directory: string) => unknown} fill
  */
 export async function cached(name, key, fill) {
   const directory = join(root, 'node_modules', '.cache', 'samsa', `${name}-${key.slice(0, 16)}`);
@@ -49,6 +57,10 @@ export async function cached(name, key, fill) {
   return directory;
 }
 
+/**
+ * @param {string} sentence
+ * @returns {never}
+ */
 export function stop(sentence) {
   console.error(`samsa: ${sentence}`);
   process.exit(1);

@@ -12,13 +12,13 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from './bootstrap.mjs';
-import { npm, root } from './project.mjs';
+import { npm, root, stop } from './project.mjs';
 import { buildImageRoot } from './release/image-root.mjs';
 import { buildJvm } from './release/jvm.mjs';
 import { nodeOf, programOf, version } from './release/program.mjs';
 import { componentsOfPackage, componentsOfSingleFile, sbomOf, systemComponents } from './release/sbom.mjs';
 import { buildSingleFile } from './release/single-file.mjs';
-import { fileNameOf, ownTarget, targets } from './release/targets.mjs';
+import { fileNameOf, ownTarget, targetNamed, targets } from './release/targets.mjs';
 
 const { values: options, positionals } = parseArgs({
   options: {
@@ -46,6 +46,7 @@ const otherParts = {
   'image-root': buildRoot,
   sums() {},
 };
+/** @type {Record<string, () => unknown>} */
 const all = { ...parts, ...otherParts };
 
 const unknown = positionals.find((name) => !Object.hasOwn(all, name));
@@ -55,7 +56,7 @@ await ensureBuilt();
 mkdirSync(out, { recursive: true });
 for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
   const startedAt = Date.now();
-  await all[name]();
+  await all[name]?.();
   console.log(`${name}: ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
 }
 writeSums();
@@ -74,6 +75,7 @@ function buildChart() {
   rmSync(join(out, 'chart'), { recursive: true });
 }
 
+/** @param {string} target */
 async function singleFile(target) {
   if (singleFiles.has(target)) return singleFiles.get(target);
   const [program, path] = [await programOf(target), join(out, fileNameOf(target))];
@@ -97,16 +99,18 @@ function buildPlainWheel() {
 /**
  * Builds the `samsa-kafka` wheel with the target's executable inside. The environment variables set here are read by
  * integrations/python/hatch_build.py.
+ * @param {string} target
  */
 async function buildWheel(target) {
   const { path, components } = await singleFile(target);
-  const { wheel } = targets[target];
+  const { wheel } = targetNamed(target);
   pipWheel({ WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel });
   // Search for the wheel instead of deriving its name from `version`, because Python formats prerelease versions
   // differently.
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
 }
 
+/** @param {NodeJS.ProcessEnv} variables */
 function pipWheel(variables) {
   const python = toolOf('Python package', ['python3', 'python']);
   const options = ['--quiet', '--disable-pip-version-check', '--no-deps', '--wheel-dir', out];
@@ -135,6 +139,7 @@ async function buildImage() {
   const file = ['--file', join(root, 'deploy', 'Dockerfile')];
   const build = ['build', ...file, '--build-context', `root=${imageRoot}`, '--tag', tag];
   const label = ['--label', `org.opencontainers.image.version=${version}`];
+  /** @param {string[]} args */
   const run = (...args) => execFileSync(builder, args, { stdio: ['ignore', 'ignore', 'inherit'] });
   rmSync(join(out, name), { force: true });
   if (builder === 'buildah') {
@@ -148,6 +153,10 @@ async function buildImage() {
   if (!positionals.includes('image-root')) rmSync(imageRoot, { recursive: true });
 }
 
+/**
+ * @param {string} artefact
+ * @param {{ purl: string }[]} components
+ */
 function writeSbom(artefact, components) {
   writeFileSync(join(out, `${artefact}.cdx.json`), sbomOf(artefact, components));
 }
@@ -155,6 +164,7 @@ function writeSbom(artefact, components) {
 /** Writes `SHA256SUMS` in the format of `sha256sum --check`. */
 function writeSums() {
   const files = readdirSync(out, { withFileTypes: true }).filter((each) => each.isFile() && each.name !== 'SHA256SUMS');
+  /** @param {string} name */
   const sumOf = (name) =>
     createHash('sha256')
       .update(readFileSync(join(out, name)))
@@ -163,13 +173,12 @@ function writeSums() {
   writeFileSync(join(out, 'SHA256SUMS'), names.map((name) => `${sumOf(name)}  ${name}\n`).join(''));
 }
 
-/** Returns the first of the named programs that is installed. */
+/**
+ * Returns the first of the named programs that is installed.
+ * @param {string} part
+ * @param {string[]} names
+ */
 function toolOf(part, names) {
   const found = names.find((name) => spawnSync(name, ['--help']).error === undefined);
   return found ?? stop(`the ${part} needs ${names.join(' or ')}. Install it, or name the other parts.`);
-}
-
-function stop(sentence) {
-  console.error(`samsa: ${sentence}`);
-  process.exit(1);
 }

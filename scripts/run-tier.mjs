@@ -20,6 +20,10 @@ import { parseArgs } from 'node:util';
 import { root, stop } from './project.mjs';
 import { inShard, tiers } from './tiers.mjs';
 
+/** @typedef {'passed' | 'failed' | 'skipped'} Outcome */
+
+/** @import { Job } from './tiers.mjs' */
+
 /** Changes to these files keep earlier results valid. The recipes are programs, so they count as code. */
 const DOCS = /\.md$|^docs\/(?!recipes\/)/;
 /** How long the processes of a stopped job have to remove their mounts, namespaces and containers. */
@@ -38,11 +42,13 @@ const {
   },
   allowPositionals: true,
 });
+if (tier !== 'release' && tier !== 'nightly') stop('the tier must be release or nightly.');
 const { jobs: all, limitMinutes, isResumable } = tiers[tier];
+/** @type {(job: Job, word: string) => boolean} */
 const matches = ({ name }, word) => name === word || name.startsWith(`${word}:`);
 const unknown = words.find((word) => !all.some((job) => matches(job, word)));
 if (unknown !== undefined) stop(`there is no job ${unknown}. \`npm run test:${tier} -- --list\` prints the jobs.`);
-if (!(options.parallel >= 1)) stop('--parallel must be at least 1.');
+if (!(Number(options.parallel) >= 1)) stop('--parallel must be at least 1.');
 const selected = all.filter((job) => words.length === 0 || words.some((word) => matches(job, word)));
 const jobs = inShard(selected, options.shard);
 const directory = join(root, '.cache', 'tiers', tier);
@@ -64,10 +70,11 @@ if (options.list) {
 /** Returns a line for each job, grouped by outcome. */
 async function runAll() {
   const code = hashOfCode();
+  /** @type {Record<Outcome, string[]>} */
   const lines = { passed: [], failed: [], skipped: [] };
+  /** @param {Job[]} queue */
   const drain = async (queue) => {
-    while (queue.length > 0 && !interruption.signal.aborted) {
-      const job = queue.shift();
+    for (let job = queue.shift(); job !== undefined && !interruption.signal.aborted; job = queue.shift()) {
       const [outcome, details] = await resultOf(job, code);
       lines[outcome].push(`${job.name} ${outcome} ${details}`);
       console.log(`[${Object.values(lines).flat().length}/${jobs.length}] ${lines[outcome].at(-1)}`);
@@ -79,9 +86,15 @@ async function runAll() {
   return lines;
 }
 
+/**
+ * @param {Job} job
+ * @param {string} code
+ * @returns {Promise<[outcome: Outcome, details: string]>}
+ */
 async function resultOf({ name, command, needs }, code) {
   if (needs !== undefined && process.env[needs] === undefined) return ['skipped', `because ${needs} is not set`];
-  const [log, stamp] = ['log', 'passed'].map((suffix) => join(directory, `${name.replace(':', '-')}.${suffix}`));
+  const base = join(directory, name.replace(':', '-'));
+  const [log, stamp] = [`${base}.log`, `${base}.passed`];
   if (!options.again && existsSync(stamp) && readFileSync(stamp, 'utf8') === code) return ['passed', 'earlier'];
   rmSync(stamp, { force: true });
   console.log(`=== ${name}`);
@@ -101,26 +114,34 @@ async function resultOf({ name, command, needs }, code) {
   return ['passed', after];
 }
 
-/** Resolves with the reason why the command failed, or `undefined` if it passed. */
+/**
+ * Resolves with the reason why the command failed, or `undefined` if it passed.
+ * @param {string} command
+ * @param {string} log
+ */
 async function run(command, log) {
   const { environment, args } = parsed(command);
   const output = openSync(log, 'w');
   const env = { ...process.env, NO_COLOR: '1', ...environment };
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', output, output] });
   closeSync(output);
-  const limitMs = (options.limit ?? limitMinutes) * 60_000;
+  const limitMs = Number(options.limit ?? limitMinutes) * 60_000;
   const ended = await Promise.race([
     once(child, 'exit', { signal: interruption.signal }).catch(() => undefined),
     sleep(limitMs, undefined, { ref: false }),
   ]);
   if (ended !== undefined) return ended[0] === 0 ? undefined : (ended[1] ?? `exit code ${ended[0]}`);
-  await killTree(child.pid);
+  if (child.pid !== undefined) await killTree(child.pid);
   return interruption.signal.aborted ? 'interrupted' : 'timed out';
 }
 
-/** Splits a line of the form `NAME=value … argument …` into environment variables and arguments. */
+/**
+ * Splits a line of the form `NAME=value … argument …` into environment variables and arguments.
+ * @param {string} line
+ */
 function parsed(line) {
   const words = line.split(' ').filter(Boolean);
+  /** @param {string} word */
   const isVariable = (word) => /^[A-Z_]+=/.test(word);
   return {
     environment: Object.fromEntries(words.filter(isVariable).map((word) => word.split(/=(.*)/s, 2))),
@@ -128,11 +149,15 @@ function parsed(line) {
   };
 }
 
-/** Stops a process and its descendants, some of which have process groups of their own. */
+/**
+ * Stops a process and its descendants, some of which have process groups of their own.
+ * @param {number} pid
+ */
 async function killTree(pid) {
   const rows = [...outputOf('ps', '-A', '-o', 'pid,ppid').matchAll(/(\d+) +(\d+)/g)];
   let pids = [pid];
   for (const parent of pids) pids.push(...rows.filter((row) => Number(row[2]) === parent).map((row) => Number(row[1])));
+  /** @param {NodeJS.Signals | 0} signal */
   const send = (signal) => {
     pids = pids.filter((each) => {
       try {
@@ -149,7 +174,7 @@ async function killTree(pid) {
 
 /** Identifies the Node version and the working tree, including uncommitted changes but without the docs. */
 function hashOfCode() {
-  if (!isResumable) return undefined;
+  if (!isResumable) return '';
   const hash = createHash('sha256').update(process.version);
   for (const path of outputOf('git', 'ls-files', '-co', '--exclude-standard', '-z').split('\0').sort()) {
     const isCode = !DOCS.test(path) && statSync(join(root, path), { throwIfNoEntry: false })?.isFile();
@@ -158,6 +183,10 @@ function hashOfCode() {
   return hash.digest('hex');
 }
 
+/**
+ * @param {string} command
+ * @param {string[]} args
+ */
 function outputOf(command, ...args) {
   return execFileSync(command, args, { cwd: root, encoding: 'utf8', maxBuffer: Infinity });
 }

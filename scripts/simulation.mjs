@@ -18,6 +18,7 @@ import { simulations } from './simulations.mjs';
 /**
  * The range from which new seeds are picked at random. Seeds below it are used by the tests, and seeds of 2^30 and
  * above are used by simulated disks.
+ * @type {[number, number]}
  */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
@@ -67,10 +68,11 @@ const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
 // The search for deliberately planted bugs runs in a single process, so it cannot use more than `SEEDS_A_PROCESS`
 // seeds.
-const count = isPlanted ? Math.min(values.seeds, SEEDS_A_PROCESS) : Number(values.seeds);
+const count = isPlanted ? Math.min(Number(values.seeds), SEEDS_A_PROCESS) : Number(values.seeds);
 const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);
 const startedMs = performance.now();
+/** @type {Record<string, number>} */
 const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
 /** The faults that the passing seeds have checked, by kind. */
 const checked = new Map();
@@ -81,15 +83,23 @@ if (!isOne) {
   console.log(`To repeat them: npm run test:simulation -- ${kind} --first ${next} --seeds ${count}${disk}`);
 }
 
+/** @typedef {{ counts: typeof totals, faults: { faults: Record<string, number>, states?: Set<string> }[] }} Report */
+
+/**
+ * @param {number} first
+ * @param {number} count
+ */
 function simulate(first, count) {
+  /** @type {NodeJS.ProcessEnv} */
   const env = { ...process.env, SAMSA_TEST_DISK: values.disk, ...(isOne ? { SEED: values.seed } : {}) };
   if (coverage !== undefined) env.NODE_V8_COVERAGE = coverage;
   // Only a replay prints stack traces.
   const args = [...V8_FLAGS, ...(isOne ? ['--enable-source-maps'] : []), outfile, kind, String(first), String(count)];
+  /** @type {import('node:child_process').StdioOptions} */
   const stdio = ['inherit', 'inherit', 'inherit', 'ipc'];
   const child = spawn(node, args, { cwd: root, stdio, env, serialization: 'advanced' });
-  child.on('message', ({ counts, faults }) => {
-    for (const name of Object.keys(totals)) totals[name] += counts[name];
+  child.on('message', (/** @type {Report} */ { counts, faults }) => {
+    for (const [name, total] of Object.entries(totals)) totals[name] = total + (counts[name] ?? 0);
     for (const { faults: byKind, states } of faults) {
       if (states !== undefined) for (const state of states) crashStates.add(state);
       else for (const [name, count] of Object.entries(byKind)) checked.set(name, (checked.get(name) ?? 0) + count);
@@ -101,7 +111,10 @@ function simulate(first, count) {
 async function work() {
   while (next < end) {
     const first = next;
-    next = Math.min(end, first + Math.min(SEEDS_A_PROCESS, isPlanted ? count : Math.ceil(count / values.processes)));
+    next = Math.min(
+      end,
+      first + Math.min(SEEDS_A_PROCESS, isPlanted ? count : Math.ceil(count / Number(values.processes))),
+    );
     if (!(await simulate(first, next - first))) process.exitCode = 1;
   }
 }

@@ -34,6 +34,10 @@ const vitepress = join(tools, 'vitepress', 'bin', 'vitepress.js');
 run(vitepress, 'build');
 if (process.argv.includes('--preview')) run(vitepress, 'preview', '--host', 'localhost');
 
+/**
+ * @param {string} script
+ * @param {string[]} args
+ */
 function run(script, ...args) {
   const cwd = script.startsWith(tools) ? site : root;
   const { status } = spawnSync(process.execPath, [script, ...args], { cwd, stdio: 'inherit' });

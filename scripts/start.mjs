@@ -26,6 +26,7 @@ await import(pathToFileURL(main).href);
 /**
  * Stops the broker when its parent process exits. npm forwards SIGTERM to the shell that runs the script, but a shell
  * that has forked does not pass it on. Without this check, the broker would outlive npm and keep holding its port.
+ * @param {number} parent
  */
 function stopWithParent(parent) {
   const timer = setInterval(() => {

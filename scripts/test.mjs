@@ -5,21 +5,19 @@
  * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`). `npm test -- --disk windows`
  * selects a disk profile (`test/support/disk-profiles/profiles.ts`). `npm test -- --properties` runs the property-based tests with a new seed.
  */
-import { spawnSync } from 'node:child_process';
+
 import { randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ensureInstalled, root } from './bootstrap.mjs';
+import { runVitest } from './vitest.mjs';
 
 ensureInstalled();
 
 const folder = mkdtempSync(join(inMemory() ?? tmpdir(), 'samsa-test-'));
 // Make the folder readable by everyone, because some tests run programs as another user.
 chmodSync(folder, 0o755);
-const countsFile = join(folder, 'counts.json');
-const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'counts-reporter.mjs')}`];
 const isLong = process.argv[2] === '--long';
 const args = process.argv.slice(isLong ? 3 : 2);
 if (args[0] === '--disk') [, process.env.SAMSA_TEST_DISK] = args.splice(0, 2);
@@ -29,18 +27,8 @@ if (args[0] === '--properties') {
   process.env.PROPERTY_SEED ??= String(randomInt(2 ** 31));
 }
 const temporary = process.platform === 'win32' ? { TEMP: folder } : { TMPDIR: folder };
-const run = spawnSync(process.execPath, [vitest, 'run', ...reporters, ...files, ...args], {
-  cwd: root,
-  stdio: ['ignore', 'inherit', 'inherit'],
-  env: { ...process.env, ...temporary, SAMSA_TEST_COUNTS: countsFile, ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}) },
-});
-const counts = readCounts();
+runVitest(['--reporter=default', ...files, ...args], { ...temporary, ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}) });
 rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
-
-// Count a failure if vitest crashed or found no tests, so that the run does not look successful.
-const failed = run.status !== 0 && counts.failed === 0 ? 1 : counts.failed;
-process.exitCode = failed === 0 && counts.passed > 0 ? 0 : 1;
-console.log(`${counts.passed} passed, ${failed} failed`);
 
 /**
  * Returns `/dev/shm` if it has enough free space. An in-memory file system speeds up the tests, which start hundreds of
@@ -57,18 +45,11 @@ function inMemory() {
 /**
  * Returns the test files whose source matches. Leaving out the others saves vitest from loading them only to skip all of
  * their tests.
+ * @param {RegExp} pattern
  */
 function testsWith(pattern) {
-  return readdirSync(join(root, 'test'), { recursive: true })
+  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts'))
     .map((name) => join('test', name))
     .filter((path) => pattern.test(readFileSync(join(root, path), 'utf8')));
-}
-
-function readCounts() {
-  try {
-    return JSON.parse(readFileSync(countsFile, 'utf8'));
-  } catch {
-    return { passed: 0, failed: 1 };
-  }
 }

@@ -2,6 +2,8 @@
 import { suites } from '../compat-tests/suites.ts';
 import { simulations } from './simulations.mjs';
 
+/** @typedef {{ name: string, command: string, needs: string | undefined, isAlone: boolean }} Job */
+
 /** The disk profiles (`test/support/disk-profiles/profiles.ts`). */
 const DISKS = ['windows', 'case-insensitive'];
 /** `npm test` and `npm run test:long` use lower seeds. */
@@ -9,8 +11,12 @@ const FIRST_SEED = 1_000_000;
 
 const COMPAT = 'scripts/run.mjs compat-tests/harness/vitest/run.ts';
 
-/** A job that keeps all cores busy, or needs the machine to itself. */
+/**
+ * A job that keeps all cores busy, or needs the machine to itself.
+ * @type {(name: string, command: string, needs?: string) => Job}
+ */
 const alone = (name, command, needs) => ({ name, command, needs, isAlone: true });
+/** @type {(name: string, args: string) => Job} */
 const simulation = (name, args) => alone(`simulation:${name}`, `scripts/simulation.mjs ${args}`);
 
 /**
@@ -70,10 +76,12 @@ export const tiers = {
 /**
  * Returns every COUNTth job, starting with the INDEXth, so that similar jobs are spread over the shards.
  *
- * @param shard `INDEX/COUNT`, where the first index is 1
+ * @template T
+ * @param {T[]} jobs
+ * @param {string} shard `INDEX/COUNT`, where the first index is 1
  */
 export function inShard(jobs, shard) {
-  const [, index, count] = Array.from(/^(\d+)\/(\d+)$/.exec(shard) ?? [], Number);
+  const [, index = 0, count = 0] = Array.from(/^(\d+)\/(\d+)$/.exec(shard) ?? [], Number);
   if (!(index >= 1 && index <= count)) throw new Error(`invalid shard ${shard}: expected INDEX/COUNT, such as 1/4`);
   return jobs.filter((_, at) => at % count === index - 1);
 }

@@ -14,6 +14,8 @@ import { root } from '../project.mjs';
 import { withLibraries } from './libraries.mjs';
 import { packagesOf, writeNotices } from './packages.mjs';
 
+/** @import { BuildOptions, Plugin } from 'esbuild' */
+
 /**
  * The public entry points. Users import the entry `NAME/index` as `samsa-kafka/NAME`. Adding an entry does not require any
  * change to `exports` in package.json.
@@ -27,6 +29,7 @@ export const entries = {
 /**
  * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codec of
  * `samsa-kafka/queue`, because a user's bundler does not follow imports into `dist/libraries/`.
+ * @type {Plugin}
  */
 const neededAtOnce = {
   name: 'needed-at-once',
@@ -41,6 +44,7 @@ const neededAtOnce = {
 /**
  * Keeps the `start` command and its test mode out of the CLI bundle, because they are the only commands that load a
  * broker.
+ * @type {Plugin}
  */
 const startApart = {
   name: 'start-apart',
@@ -55,6 +59,7 @@ const startApart = {
  * Prevents esbuild from moving a module out of the broker's chunks just because lazily loaded code also uses it. Each
  * `import()` of such code goes through a wrapper that imports the whole broker. This has no runtime cost, because the
  * broker is already loaded by then.
+ * @type {Plugin}
  */
 const intoBroker = {
   name: 'into-broker',
@@ -73,7 +78,10 @@ const intoBroker = {
   },
 };
 
-/** Source maps are not generated, because the output is readable and each section of it names its source file. */
+/**
+ * Source maps are not generated, because the output is readable and each section of it names its source file.
+ * @type {BuildOptions & { metafile: true, write: false }}
+ */
 const settings = {
   absWorkingDir: root,
   outdir: 'dist',
@@ -91,6 +99,7 @@ const settings = {
 
 const chunks = { ...settings, chunkNames: 'chunks/[name]-[hash]', splitting: true };
 
+/** @type {typeof settings} */
 const commonJs = {
   ...settings,
   format: 'cjs',
@@ -105,6 +114,7 @@ const commonJs = {
 /**
  * Escapes non-ASCII characters, which esbuild leaves in comments. A single `µ` makes V8 store the whole file with two
  * bytes per character.
+ * @param {string} text
  */
 const inAscii = (text) =>
   text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
@@ -112,14 +122,17 @@ const inAscii = (text) =>
 /**
  * Removes the doc comments that esbuild keeps on class members. The ES modules have them too, and a second copy would
  * add 140 KB to the package.
+ * @param {string} text
  */
 const withoutDocComments = (text) => text.replace(/^ +\/\*\*(?:(?!\*\/).)*\*\/\n/gms, '');
 
+/** @type {(typeof settings)[]} */
 const workerBuilds = [
   { ...settings, entryPoints: { 'samsa-worker': 'src/worker.ts' } },
   { ...chunks, entryPoints: { 'samsa-sandbox': 'src/sandbox-worker.ts' } },
 ];
 
+/** @type {(typeof settings)[]} */
 const entryBuilds = [
   {
     ...chunks,
@@ -130,6 +143,7 @@ const entryBuilds = [
   { ...commonJs, entryPoints: entries },
 ];
 
+/** @param {{ assetsOnly: boolean }} options */
 export async function build({ assetsOnly }) {
   refreshIndexes();
   const esbuild = await import('esbuild');

@@ -14,6 +14,9 @@ import { fileURLToPath } from 'node:url';
 import { cached, root } from '../project.mjs';
 import { packagesOf } from './packages.mjs';
 
+/** @typedef {{ name: string, file: string, isModule?: boolean }} Module a file of a package */
+/** @typedef {Map<string, Set<string>>} Imported for each package, the files that other code imports from it */
+
 const require = createRequire(import.meta.url);
 const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
@@ -30,19 +33,23 @@ const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
  */
 const BY_NAME = 'samsa-kafka/libraries';
 
-const packageName = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
+/** @param {string} specifier */
+const packageName = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
+/** @param {string} specifier */
 const fileName = (specifier) => specifier.replace('@', '').replaceAll('/', '-');
+/** @param {string} specifier */
 const isLibrary = (specifier) => Object.hasOwn(devDependencies, packageName(specifier));
 
 /**
  * Writes the libraries that the built files import, and rewrites those imports.
- * @param outputs `{ path, text }` of each built file
+ * @param {typeof import('esbuild')} esbuild
+ * @param {{ path: string, text: string }[]} outputs the built files
  * @returns the rewritten `outputs`, and the directories of all packages bundled into the libraries
  */
 export async function withLibraries(esbuild, outputs) {
   const found = outputs.flatMap(({ text }) => [
-    ...[...text.matchAll(IMPORT)].map((match) => match[2]),
-    ...[...text.matchAll(REQUIRE)].map((match) => match[3]),
+    ...[...text.matchAll(IMPORT)].flatMap((match) => match[2] ?? []),
+    ...[...text.matchAll(REQUIRE)].flatMap((match) => match[3] ?? []),
   ]);
   const specifiers = [...new Set(found)].filter(isLibrary).sort();
   const key = createHash('sha256').update(specifiers.join());
@@ -58,14 +65,20 @@ export async function withLibraries(esbuild, outputs) {
   return { outputs: linked, packages };
 }
 
+/**
+ * @param {string} text
+ * @param {string} directory
+ * @param {Map<string, Module>} modules
+ */
 function link(text, directory, modules) {
   return text
     .replace(IMPORT, (whole, before, specifier) =>
       modules.has(specifier) ? `${before}"${directory}/${fileName(specifier)}.js"` : whole,
     )
     .replace(REQUIRE, (whole, toEsm = '', requires, specifier, asNode = '') => {
-      if (!modules.has(specifier)) return whole;
-      const { name, file, isModule } = modules.get(specifier);
+      const module = modules.get(specifier);
+      if (module === undefined) return whole;
+      const { name, file, isModule } = module;
       const load = loader(name, file, requires === 'require' ? directory : BY_NAME, requires);
       // When its second argument is 1, `__toESM` makes `module.exports` the default export. Omit that argument for ES
       // modules, which have a default export of their own.
@@ -73,22 +86,33 @@ function link(text, directory, modules) {
     });
 }
 
+/**
+ * @param {string} name
+ * @param {string} file
+ */
 function loader(name, file, directory = '.', requires = 'require') {
   return `${requires}("${directory}/${fileName(name)}.cjs")["${file}"]()`;
 }
 
+/**
+ * @param {typeof import('esbuild')} esbuild
+ * @param {string[]} specifiers
+ * @param {string} into
+ */
 async function buildLibraries(esbuild, specifiers, into) {
-  /** For each package, the files that other code imports from it. */
+  /** @type {Imported} */
   const imported = new Map(specifiers.map((specifier) => [packageName(specifier), new Set()]));
+  /** @type {Record<string, Module>} */
   const modules = {};
   for (const specifier of specifiers) {
     const name = packageName(specifier);
     modules[specifier] = { name, file: fileIn(name, fileURLToPath(import.meta.resolve(specifier))) };
-    imported.get(name).add(modules[specifier].file);
+    imported.get(name)?.add(modules[specifier].file);
   }
   const outdir = join(into, 'files');
   const count = () => [...imported.values()].reduce((sum, files) => sum + files.size, 0);
-  let inputs;
+  /** @type {import('esbuild').Metafile['inputs']} */
+  let inputs = {};
   // Libraries also import files from each other, so rebuild until no new files are found.
   for (let before = 0; before < count(); ) {
     before = count();
@@ -108,6 +132,10 @@ async function buildLibraries(esbuild, specifiers, into) {
   writeFileSync(join(into, 'index.json'), JSON.stringify({ modules, packages: packagesOf(Object.keys(inputs)) }));
 }
 
+/**
+ * @param {Module} module
+ * @param {string[]} names
+ */
 function facade({ name, file, isModule }, names) {
   const named = names.filter((each) => each !== 'default' && /^[\w$]+$/.test(each));
   // Load the library with `require` instead of `import`. With `import`, Node would scan the file for its exports, which
@@ -120,6 +148,10 @@ export default ${isModule ? 'library.default' : 'library'};
 `;
 }
 
+/**
+ * @param {Imported} imported
+ * @returns {import('esbuild').BuildOptions & { metafile: true }}
+ */
 function settings(imported) {
   return {
     absWorkingDir: root,
@@ -151,15 +183,20 @@ function settings(imported) {
   };
 }
 
-/** Keeps a library in its own file when another library imports it, so that its classes are not duplicated. */
+/**
+ * Keeps a library in its own file when another library imports it, so that its classes are not duplicated.
+ * @param {Imported} imported
+ * @returns {import('esbuild').Plugin}
+ */
 function sharing(imported) {
+  /** @type {(name: string, path: string) => boolean} */
   const isForeign = (name, path) => !path.startsWith(directoryOf(name));
   return {
     name: 'sharing',
     setup(build) {
       build.onResolve({ filter: /^library:/ }, ({ path }) => ({ path: path.slice(8), namespace: 'library' }));
       build.onLoad({ filter: /^/, namespace: 'library' }, ({ path: name }) => {
-        const lines = [...imported.get(name)].sort().map((file) => `"${file}": () => require("./${file}"),`);
+        const lines = [...(imported.get(name) ?? [])].sort().map((file) => `"${file}": () => require("./${file}"),`);
         return { contents: `module.exports = {\n${lines.join('\n')}\n};`, resolveDir: directoryOf(name) };
       });
       const filter = new RegExp(`^(${[...imported.keys()].join('|').replaceAll('.', '\\.')})(/|$)`);
@@ -170,7 +207,7 @@ function sharing(imported) {
         // Bundle a separate copy instead of sharing the library if the import resolves to a different version of the
         // package, or expects an ES module.
         if (isForeign(name, path) || kind !== 'require-call') return undefined;
-        imported.get(name).add(fileIn(name, path));
+        imported.get(name)?.add(fileIn(name, path));
         return { path: loader(name, fileIn(name, path)), namespace: 'shared' };
       });
       build.onLoad({ filter: /^/, namespace: 'shared' }, ({ path }) => ({ contents: `module.exports = ${path};` }));
@@ -179,11 +216,18 @@ function sharing(imported) {
   };
 }
 
-/** A package's directory, with a trailing separator. `node_modules` may be a symlink. */
+/**
+ * A package's directory, with a trailing separator. `node_modules` may be a symlink.
+ * @param {string} name
+ */
 function directoryOf(name) {
   return join(realpathSync(join(root, 'node_modules', name)), sep);
 }
 
+/**
+ * @param {string} name
+ * @param {string} path
+ */
 function fileIn(name, path) {
   return relative(directoryOf(name), path).replaceAll(sep, '/');
 }

@@ -9,6 +9,7 @@ import { root } from '../project.mjs';
 /**
  * Returns the packages that the given build inputs belong to. Each package is identified by its path in the lock file,
  * such as `node_modules/a/node_modules/b`.
+ * @param {string[]} inputs
  */
 export function packagesOf(inputs) {
   const directories = inputs.flatMap(
@@ -17,7 +18,10 @@ export function packagesOf(inputs) {
   return [...new Set(directories)].sort();
 }
 
-/** The name, version and license text of each package. */
+/**
+ * The name, version and license text of each package.
+ * @param {string[]} packages
+ */
 export function licensesOf(packages) {
   const texts = packages.map((path) => {
     const directory = join(root, path);
@@ -36,8 +40,10 @@ export function licensesOf(packages) {
 /**
  * Returns a package's license text. It is read from the license files or, if there are none, from the README's license
  * section, provided that this contains the full text. Returns an empty string if neither is available.
+ * @param {string} directory
  */
 function licenseTextIn(directory) {
+  /** @param {RegExp} pattern */
   const read = (pattern) =>
     readdirSync(directory)
       .filter((file) => pattern.test(file))
@@ -47,7 +53,10 @@ function licenseTextIn(directory) {
   return read(/^(licen[cs]e|notice|copying)/i) || (inReadme.exec(read(/^readme/i))?.[1] ?? '');
 }
 
-/** The SPDX text of the MIT license, for packages that only declare it in `package.json`. */
+/**
+ * The SPDX text of the MIT license, for packages that only declare it in `package.json`.
+ * @param {string} author
+ */
 function mitLicense(author) {
   return `MIT License
 
@@ -66,6 +75,7 @@ ANY CLAIM, DAMAGES OR OTHER LIABILITY, WHETHER IN AN ACTION OF CONTRACT, TORT OR
 THE SOFTWARE OR THE USE OR OTHER DEALINGS IN THE SOFTWARE.`;
 }
 
+/** @param {string[]} packages */
 export function writeNotices(packages) {
   const sorted = [...new Set(packages)].sort();
   writeFileSync(join(root, 'dist', 'THIRD-PARTY-LICENSES.txt'), licensesOf(sorted));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { cached, root } from '../project.mjs';
 import { releaseTools } from '../release/install.mjs';
 
-/** @param entries maps each entry point's path in `dist/`, without an extension, to its source file */
+/** @param {Record<string, string>} entries maps each entry point's path in `dist/`, without an extension, to its source file */
 export async function buildTypes(entries) {
   const key = readFileSync(join(root, 'dist', '.sources'), 'utf8');
   cpSync(await cached('types', key, (into) => bundleTypes(entries, into)), join(root, 'dist'), { recursive: true });
@@ -15,9 +15,14 @@ export async function buildTypes(entries) {
 /** Re-indents the compiler's output from four spaces to the two that the sources use. */
 const twoSpaces = {
   name: 'two-spaces',
+  /** @param {string} code */
   renderChunk: (code) => code.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),
 };
 
+/**
+ * @param {Record<string, string>} entries
+ * @param {string} dir
+ */
 async function bundleTypes(entries, dir) {
   const require = createRequire(join(await releaseTools(), 'package.json'));
   // The temporary directory is inside the repository, so that the compiler can resolve package types.
@@ -25,13 +30,16 @@ async function bundleTypes(entries, dir) {
   const single = mkdtempSync(join(root, '.cache', 'types-'));
   try {
     emit(Object.values(entries), single);
+    /** @param {string} source */
     const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
     const bundle = await require('rollup').rollup({
       input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
       plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), twoSpaces],
+      /** @param {string} name */
       external: (name) => /^[@\w][^:]*$|^node:/.test(name),
       treeshake: { moduleSideEffects: false },
       // Ignore the dts plugin's warnings about types that entry points share without exporting them.
+      /** @type {(warning: { plugin?: string }, warn: (warning: object) => void) => unknown} */
       onwarn: (warning, warn) => warning.plugin === 'dts' || warn(warning),
     });
     for (const extension of ['d.ts', 'd.cts']) {
@@ -43,6 +51,10 @@ async function bundleTypes(entries, dir) {
   }
 }
 
+/**
+ * @param {string[]} sources
+ * @param {string} outDir
+ */
 function emit(sources, outDir) {
   const declarations = { declaration: true, emitDeclarationOnly: true, stripInternal: true };
   const compilerOptions = { ...declarations, noEmit: false, rootDir: root, outDir };
@@ -54,7 +66,10 @@ function emit(sources, outDir) {
   execFileSync(process.execPath, [tsc, '-p', config, '--noCheck'], { stdio: ['ignore', 2, 2] });
 }
 
-/** Fails if the type declarations import a bundled package, because users do not have those packages installed. */
+/**
+ * Fails if the type declarations import a bundled package, because users do not have those packages installed.
+ * @param {{ fileName: string, imports: string[] }[]} chunks
+ */
 function refuseLibraries(chunks) {
   const own = chunks.map(({ fileName }) => fileName);
   for (const { fileName, imports } of chunks) {

@@ -4,14 +4,20 @@
  * package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. Modules loaded
  * from elsewhere, such as a monitoring agent in NODE_OPTIONS, resolve their imports as usual.
  */
-const { registerHooks, syncBuiltinESMExports } = require('node:module');
+const modules = require('node:module');
 const { sep } = require('node:path');
 const { pathToFileURL } = require('node:url');
 const threads = require('node:worker_threads');
 
 const directory = pathToFileURL(__dirname + sep).href;
 
-registerHooks({
+// The executable has Node 24, but the installed types are those of Node 20, which lacks this function.
+Reflect.get(modules, 'registerHooks')({
+  /**
+   * @param {string} specifier
+   * @param {{ parentURL?: string }} context
+   * @param {(specifier: string, context: object) => { url: string }} nextResolve
+   */
   resolve(specifier, context, nextResolve) {
     const resolved = nextResolve(specifier, context);
     const isOutside = resolved.url.startsWith('file:') && !resolved.url.startsWith(directory);
@@ -23,8 +29,12 @@ registerHooks({
 
 // Module hooks apply only to the thread that registers them, so make every worker thread preload this script.
 threads.Worker = class Worker extends threads.Worker {
+  /**
+   * @param {string | URL} file
+   * @param {import('node:worker_threads').WorkerOptions} options
+   */
   constructor(file, options = {}) {
     super(file, { ...options, execArgv: ['--require', __filename, ...(options.execArgv ?? [])] });
   }
 };
-syncBuiltinESMExports();
+modules.syncBuiltinESMExports();

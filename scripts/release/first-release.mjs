@@ -8,12 +8,18 @@ export const UNPUBLISHED = /(?<=^|\. )[^.\n]*not published yet.*?[.:](?=\s)/m;
 const INSTALL_SECTION = /(?<=^## Install\n\n).*?(?=\n\n## )/ms;
 const START = 'npx samsa-kafka';
 
+/** @param {string[]} lines */
 const shell = (...lines) => ['```sh', ...lines, '```'].join('\n');
 
-/** Returns `[path, pattern, replacement]` for each edit. */
+/** @typedef {[path: string, pattern: RegExp, replacement: string]} Edit */
+
+/**
+ * @param {string} repository
+ * @returns {Edit[]}
+ */
 export function firstReleaseEdits(repository) {
   const url = `https://github.com/${repository}`;
-  const [account, name] = repository.split('/');
+  const [account = '', name] = repository.split('/');
   const owner = account.toLowerCase();
   const image = `ghcr.io/${owner}/samsa`;
   const chart = `oci://ghcr.io/${owner}/charts/samsa`;
@@ -27,7 +33,7 @@ export function firstReleaseEdits(repository) {
     ['deploy/chart/values.yaml', /(?<=repository: )samsa$/m, image],
     ['deploy/chart/alerts.yaml', /(?<=runbook_url: )docs\//g, `${url}/blob/main/docs/`],
     // Maven Central grants this namespace to a GitHub account, whereas `dev.samsa` needs the domain samsa.dev.
-    ...withGroupId.map((path) => [path, /(?<=<groupId>)dev\.samsa/g, `io.github.${owner}`]),
+    ...withGroupId.map(/** @returns {Edit} */ (path) => [path, /(?<=<groupId>)dev\.samsa/g, `io.github.${owner}`]),
     ['SECURITY.md', /OWNER\/samsa/, repository],
     [
       'integrations/python/pyproject.toml',

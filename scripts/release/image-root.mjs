@@ -39,12 +39,18 @@ const KAFKA_TOOLS = [
   ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-cluster', 'kafka-metadata-quorum', 'kafka-configs', 'cub'],
   ...['kafka-console-producer', 'kafka-console-consumer', 'kafka-consumer-groups', 'kafka-acls'],
 ];
-/** Where Confluent's, Apache's and Bitnami's images have a tool. */
+/**
+ * Where Confluent's, Apache's and Bitnami's images have a tool.
+ * @param {string} tool
+ */
 const pathsOf = (tool) => [
   `/usr/bin/${tool}`,
   ...['/usr/bin', '/opt/kafka/bin', '/opt/bitnami/kafka/bin'].map((directory) => `${directory}/${tool}.sh`),
 ];
-/** The symlinks to create for each script in `deploy/image/`. */
+/**
+ * The symlinks to create for each script in `deploy/image/`.
+ * @type {Record<string, string[]>}
+ */
 const LINKS = {
   'entrypoint.mjs': [
     ...['/usr/local/bin/samsa-entrypoint', '/etc/kafka/docker/run', '/entrypoint.sh', '/run.sh'],
@@ -78,8 +84,10 @@ const ETC = {
 const PROGRAM_PACKAGES = ['bash', 'coreutils', 'findutils', 'grep', 'gzip', 'hostname', 'mawk', 'sed', 'tar'];
 
 /**
- * @param singleFile the executable for this machine, which must run Debian or Ubuntu
- * @returns `{ name, version }` of the Debian packages whose files the image contains
+ * @param {string} singleFile the executable for this machine, which must run Debian or Ubuntu
+ * @param {import('./program.mjs').Program} program
+ * @param {string} directory
+ * @returns the Debian packages whose files the image contains
  */
 export function buildImageRoot(singleFile, program, directory) {
   rmSync(directory, { recursive: true, force: true });
@@ -95,6 +103,11 @@ export function buildImageRoot(singleFile, program, directory) {
   }
 }
 
+/**
+ * @param {ReturnType<typeof tree>} to
+ * @param {string} singleFile
+ * @param {import('./program.mjs').Program} program
+ */
 function addSamsa(to, singleFile, { name, files }) {
   to.copy(singleFile, '/usr/local/bin/samsa');
   for (const [path, content] of files) to.write(`${CACHE}/${name}/${path}`, content);
@@ -140,9 +153,12 @@ export function bundleTools() {
   return outputFiles[0].text;
 }
 
-/** Returns the paths of the binaries among the programs. */
+/**
+ * Returns the paths of the binaries among the programs.
+ * @param {ReturnType<typeof tree>} to
+ */
 function addPrograms(to) {
-  const paths = output('dpkg-query', ['--listfiles', ...PROGRAM_PACKAGES]).match(/^(\/usr)?\/bin\/.+/gm);
+  const paths = output('dpkg-query', ['--listfiles', ...PROGRAM_PACKAGES]).match(/^(\/usr)?\/bin\/.+/gm) ?? [];
   for (const path of paths) to.copy(path, `/usr/bin/${basename(path)}`);
   to.link('usr/bin', '/bin');
   // As in Confluent's image, `sh` is bash. Health checks end with `|| exit -1`, which dash rejects.
@@ -156,6 +172,8 @@ function addPrograms(to) {
 /**
  * Copies the system files into the image. Also writes their Debian package metadata to the location that distroless
  * images use, so that vulnerability scanners can find it.
+ * @param {ReturnType<typeof tree>} to
+ * @param {string[]} binaries
  */
 function addSystem(to, binaries) {
   const libraries = librariesOf(binaries);
@@ -164,40 +182,64 @@ function addSystem(to, binaries) {
   to.write('/etc/os-release', readFileSync('/etc/os-release'));
   const owners = output('dpkg-query', ['--search', ...libraries.map((path) => `*/${basename(path)}`)]);
   const architecture = output('dpkg', ['--print-architecture']).trim();
-  const names = [...owners.matchAll(new RegExp(`^([^:\\s]+):${architecture}: `, 'gm'))].map(([, name]) => name);
+  const names = [...owners.matchAll(new RegExp(`^([^:\\s]+):${architecture}: `, 'gm'))].flatMap(
+    ([, name]) => name ?? [],
+  );
   return [...new Set([...names, ...PROGRAM_PACKAGES])].sort().map((name) => {
     const status = output('dpkg-query', ['--status', `${name}:${architecture}`]);
     to.write(`/var/lib/dpkg/status.d/${name}`, status);
     const copyright = `/usr/share/doc/${name}/copyright`;
     if (existsSync(copyright)) to.write(copyright, readFileSync(copyright));
-    return { name, version: /^Version: (.*)$/m.exec(status)[1] };
+    return { name, version: /^Version: (.*)$/m.exec(status)?.[1] ?? '' };
   });
 }
 
-/** Returns the paths of the shared libraries that these programs need, including the dynamic loader. */
+/**
+ * Returns the paths of the shared libraries that these programs need, including the dynamic loader.
+ * @param {string[]} binaries
+ */
 function librariesOf(binaries) {
-  return [...new Set([...output('ldd', binaries).matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path))];
+  return [...new Set([...output('ldd', binaries).matchAll(/(\/\S+) \(0x/g)].flatMap(([, path]) => path ?? []))];
 }
 
 /**
  * Returns helpers for creating an image's files under the directory `base`. The helpers take paths as they will appear
  * inside the image.
+ * @param {string} base
  */
 function tree(base) {
+  /** @param {string} path */
   const place = (path) => {
     mkdirSync(dirname(join(base, path)), { recursive: true });
     return join(base, path);
   };
   return {
+    /**
+     * @param {string} path
+     * @param {string | Buffer} content
+     * @param {number} [mode]
+     */
     write(path, content, mode) {
       writeFileSync(place(path), content);
       if (mode !== undefined) chmodSync(place(path), mode);
     },
+    /**
+     * @param {string} target
+     * @param {string} path
+     */
     link: (target, path) => symlinkSync(target, place(path)),
+    /**
+     * @param {string} source
+     * @param {string} path
+     */
     copy(source, path) {
       copyFileSync(source, place(path));
       chmodSync(place(path), 0o755);
     },
+    /**
+     * @param {string} path
+     * @param {number} mode
+     */
     directory(path, mode) {
       mkdirSync(place(path), { recursive: true });
       chmodSync(place(path), mode);
@@ -205,6 +247,10 @@ function tree(base) {
   };
 }
 
+/**
+ * @param {string} command
+ * @param {string[]} args
+ */
 function output(command, args) {
   return execFileSync(command, args, { encoding: 'utf8' });
 }

@@ -9,8 +9,9 @@ import { cached, npm, root } from '../project.mjs';
 
 /**
  * Runs `npm ci` in a cache directory, and returns that directory.
- * @param source contains the `package.json` and its lock file
- * @param args arguments for `npm ci`; different arguments need a different `name`
+ * @param {string} name
+ * @param {string} source contains the `package.json` and its lock file
+ * @param {string[]} args arguments for `npm ci`; different arguments need a different `name`
  */
 export function installed(name, source, args = []) {
   const lock = readFileSync(join(source, 'package-lock.json'));

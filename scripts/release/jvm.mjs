@@ -11,7 +11,10 @@ const { version, repository } = JSON.parse(readFileSync(join(root, 'package.json
 /** The placeholder URL in the checked-in POM, which is replaced during the build. */
 const PLACEHOLDER_URL = 'https://repository.invalid';
 
-/** @param out the directory that has the single executables, and receives the artifacts */
+/**
+ * @param {string} maven
+ * @param {string} out the directory that has the single executables, and receives the artifacts
+ */
 export function buildJvm(maven, out) {
   const source = join(root, 'integrations', 'jvm');
   const work = mkdtempSync(join(tmpdir(), 'samsa-jvm-'));
@@ -41,10 +44,14 @@ export function buildJvm(maven, out) {
 /**
  * Writes a resource file for the jar that lists the download URL and the checksums of the executables in `directory`.
  * Returns the names of any executables that are missing from that directory.
+ * @param {string} directory
+ * @param {string} url
+ * @param {string} resources
  */
 export function pinExecutables(directory, url, resources) {
   const names = Object.keys(targets).map(fileNameOf);
   const present = names.filter((name) => existsSync(join(directory, name)));
+  /** @param {string} name */
   const sumOf = (name) =>
     createHash('sha256')
       .update(readFileSync(join(directory, name)))

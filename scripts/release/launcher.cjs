@@ -38,7 +38,7 @@ function unpacked() {
       complete(target);
       return fs.realpathSync(target);
     } catch (failure) {
-      failures.push(failure.message);
+      failures.push(failure instanceof Error ? failure.message : failure);
     }
   }
   const advice = 'Set SAMSA_CACHE_DIR to a directory that only you can write to or replace.';
@@ -48,17 +48,21 @@ function unpacked() {
 
 /**
  * Candidate cache directories. The temporary directory comes last, since the OS may purge it while a broker is running.
+ * @returns {Generator<[directory: string, isChosen: boolean], void, void>}
  */
 function* caches() {
   const { SAMSA_CACHE_DIR, XDG_CACHE_HOME, LOCALAPPDATA, HOME } = process.env;
   if (SAMSA_CACHE_DIR) return yield [resolve(SAMSA_CACHE_DIR), true];
-  const ofUser = {
+  /** @type {Record<string, string | undefined>} */
+  const byPlatform = {
     win32: LOCALAPPDATA,
     darwin: HOME && join(HOME, 'Library', 'Caches'),
     linux: XDG_CACHE_HOME || (HOME && join(HOME, '.cache')),
-  }[process.platform];
+  };
+  const ofUser = byPlatform[process.platform];
   // Use the user's cache directory only if this user owns it, and others cannot replace what is in it. Under sudo, the
   // home directory may belong to another user.
+  /** @param {import('node:fs').Stats} status */
   const isUsable = (status) => isOwn(status) && (process.platform === 'win32' || isSticky(status) || !isShared(status));
   if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isUsable(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
@@ -66,16 +70,23 @@ function* caches() {
   yield [join(require('node:os').tmpdir(), `samsa-${process.geteuid?.() ?? 'cache'}`), false];
 }
 
+/** @param {import('node:fs').Stats} status */
 function isOwn({ uid }) {
   return process.geteuid === undefined || uid === process.geteuid();
 }
 
-/** Whether others have write access. That of the group is harmless if it is the user's private group. */
+/**
+ * Whether others have write access. That of the group is harmless if it is the user's private group.
+ * @param {import('node:fs').Stats} status
+ */
 function isShared({ uid, gid, mode }) {
   return (mode & (uid !== 0 && gid === uid ? 0o002 : 0o022)) !== 0;
 }
 
-/** In a sticky directory, other users can rename or delete only their own entries. */
+/**
+ * In a sticky directory, other users can rename or delete only their own entries.
+ * @param {import('node:fs').Stats} status
+ */
 function isSticky({ mode }) {
   return (mode & 0o1000) !== 0;
 }
@@ -83,6 +94,7 @@ function isSticky({ mode }) {
 /**
  * Anyone who can write to an ancestor could replace the cache, even while the broker runs. The check goes from the top
  * down, so that nobody else can replace a directory after its check.
+ * @param {string} path
  */
 function checkAncestors(path) {
   const parent = dirname(path);
@@ -95,7 +107,10 @@ function checkAncestors(path) {
   if (isShared(status) && !isSticky(status)) throw new Error(`other users can write to ${parent}, so it needs chmod go-w or chmod +t`);
 }
 
-/** Anyone who can write to the cache could run code as this user. Root may own it, as in the image. */
+/**
+ * Anyone who can write to the cache could run code as this user. Root may own it, as in the image.
+ * @param {string} path
+ */
 function checkPrivate(path, status = fs.lstatSync(path)) {
   if (process.platform === 'win32') return;
   const isTrusted = isOwn(status) || status.uid === 0;
@@ -106,6 +121,7 @@ function checkPrivate(path, status = fs.lstatSync(path)) {
 /**
  * Writes the files that are missing or truncated, for example after a power failure. Safe to run in several processes
  * concurrently.
+ * @param {string} target
  */
 function complete(target) {
   let contents;

@@ -7,7 +7,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { root } from '../bootstrap.mjs';
 import { installed } from './install.mjs';
-import { targets } from './targets.mjs';
+import { targetNamed } from './targets.mjs';
+
+/** @typedef {{ name: string, files: Map<string, Buffer> }} Program */
 
 export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
@@ -20,18 +22,24 @@ const IMPORT = `require('./confine.cjs');
 module.exports = (path) => import(require('node:url').pathToFileURL(path));
 `;
 
-/** @returns the `directory` of Node's package for the target, its `binary` and its `version` */
+/**
+ * @param {string} target
+ * @returns the `directory` of Node's package for the target, its `binary` and its `version`
+ */
 export async function nodeOf(target) {
-  const { os, cpu, node } = targets[target];
+  const { os, cpu, node } = targetNamed(target);
   const source = join(root, 'scripts', 'release', 'node');
   const directory = join(await installed(node, source, [`--os=${os}`, `--cpu=${cpu}`]), 'node_modules', node);
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
   return { directory, version, binary: join(directory, 'bin', os === 'win32' ? 'node.exe' : 'node') };
 }
 
-/** @returns `files`, which maps paths to contents, and a `name` that changes with the contents */
+/**
+ * @param {string} target
+ * @returns {Promise<Program>} `files`, which maps paths to contents, and a `name` that changes with the contents
+ */
 export async function programOf(target) {
-  const { os, cpu } = targets[target];
+  const { os, cpu } = targetNamed(target);
   const only = ['--omit=dev', `--os=${os}`, `--cpu=${cpu}`, '--libc=glibc'];
   const dependencies = await installed(`dependencies-${target}`, root, only);
   // Node's Windows package has no license file, so use the Linux one.
@@ -39,7 +47,8 @@ export async function programOf(target) {
   const files = new Map([
     ...filesIn(root, 'dist'),
     ...filesIn(dependencies, 'node_modules'),
-    ...['package.json', 'LICENSE'].map((path) => [path, readFileSync(join(root, path))]),
+    ['package.json', readFileSync(join(root, 'package.json'))],
+    ['LICENSE', readFileSync(join(root, 'LICENSE'))],
     ['LICENSE-node', readFileSync(join(withLicense.directory, 'LICENSE'))],
     ['import.cjs', Buffer.from(IMPORT)],
     ['confine.cjs', readFileSync(join(import.meta.dirname, 'confine.cjs'))],
@@ -49,6 +58,11 @@ export async function programOf(target) {
   return { name: `${version}-${hash.digest('hex').slice(0, 12)}`, files };
 }
 
+/**
+ * @param {string} base
+ * @param {string} folder
+ * @returns {[path: string, content: Buffer][]}
+ */
 function filesIn(base, folder) {
   return readdirSync(join(base, folder), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())

@@ -5,6 +5,7 @@ import { root } from '../bootstrap.mjs';
 import { packagesOf } from '../build/packages.mjs';
 import { version } from './program.mjs';
 
+/** @param {string[]} path */
 const read = (...path) => JSON.parse(readFileSync(join(root, ...path), 'utf8'));
 
 /** The packages bundled into the npm package, plus its dependencies for all platforms. */
@@ -13,6 +14,10 @@ export function componentsOfPackage() {
   return npmComponents(Object.keys(packages).filter((path) => path !== '' && !packages[path].dev));
 }
 
+/**
+ * @param {import('./program.mjs').Program} program
+ * @param {{ version: string }} node
+ */
 export function componentsOfSingleFile(program, node) {
   const runtime = { type: 'platform', name: 'node', version: node.version, purl: `pkg:generic/node@${node.version}` };
   return [
@@ -21,16 +26,20 @@ export function componentsOfSingleFile(program, node) {
   ];
 }
 
-/** @param packages `{ name, version }` of packages from this machine's distribution */
+/** @param {{ name: string, version: string }[]} packages from this machine's distribution */
 export function systemComponents(packages) {
-  const [, distribution] = /^ID=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8'));
+  const [, distribution] = /^ID=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8')) ?? [];
   return packages.map(({ name, version }) => {
     const purl = `pkg:deb/${distribution}/${encodeURIComponent(name)}@${encodeURIComponent(version)}`;
     return { type: 'library', name, version, purl };
   });
 }
 
-/** Builds an SBOM document. It has no timestamp or serial number, so that the output is reproducible. */
+/**
+ * Builds an SBOM document. It has no timestamp or serial number, so that the output is reproducible.
+ * @param {string} name
+ * @param {{ purl: string }[]} components
+ */
 export function sbomOf(name, components) {
   const component = { type: 'application', name, version, licenses: [{ expression: 'Apache-2.0' }] };
   const unique = new Map(components.map((each) => [each.purl, { 'bom-ref': each.purl, ...each }]));
@@ -38,7 +47,7 @@ export function sbomOf(name, components) {
   return `${JSON.stringify({ ...document, components: [...unique.values()] }, null, 2)}\n`;
 }
 
-/** @param installed lock file paths to list in addition to the bundled packages */
+/** @param {string[]} installed lock file paths to list in addition to the bundled packages */
 function npmComponents(installed) {
   const { packages } = read('package-lock.json');
   return [...read('dist', '.packages.json'), ...installed].map((path) => {

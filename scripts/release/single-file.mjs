@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { releaseTools } from './install.mjs';
 import { nodeOf } from './program.mjs';
-import { ownTarget, targets } from './targets.mjs';
+import { ownTarget, targetNamed } from './targets.mjs';
 
 /**
  * The options for injecting the program into the Node binary, as given in Node's documentation on single executable
@@ -17,9 +17,13 @@ const INJECTION = [
   ...['--macho-segment-name', 'NODE_SEA'],
 ];
 
-/** @param program the result of `programOf(target)` */
+/**
+ * @param {string} target
+ * @param {import('./program.mjs').Program} program the result of `programOf(target)`
+ * @param {string} path
+ */
 export async function buildSingleFile(target, program, path) {
-  const { os } = targets[target];
+  const { os } = targetNamed(target);
   const work = mkdtempSync(join(tmpdir(), 'samsa-single-file-'));
   try {
     const blob = await buildBlob(program, work);
@@ -37,6 +41,8 @@ export async function buildSingleFile(target, program, path) {
 /**
  * Builds the blob that is injected into the Node binary. Because it contains no code cache or snapshot, it depends only
  * on the Node version and not on the platform.
+ * @param {import('./program.mjs').Program} program
+ * @param {string} work
  */
 async function buildBlob({ name, files }, work) {
   const index = { name, files: [...files].map(([path, { length }]) => [path, length]) };
@@ -57,8 +63,10 @@ async function buildBlob({ name, files }, work) {
  * Removes everything outside the segments of a 64-bit ELF file, namely 18 MB of debug symbols that precede the injected
  * segment. The `strip` tool is not used because it supports only the host architecture. The symbols that native
  * libraries need are inside a segment, so they are kept.
+ * @param {Buffer} elf
  */
 function withoutSymbols(elf) {
+  /** @param {number} at */
   const number = (at) => Number(elf.readBigUInt64LE(at));
   const segments = Array.from({ length: elf.readUInt16LE(56) }, (_, index) => {
     const header = number(32) + index * elf.readUInt16LE(54);
@@ -82,6 +90,7 @@ function withoutSymbols(elf) {
 /**
  * Signs the executable again. macOS requires a signature, and injecting the program removed Node's original one. An ad
  * hoc signature is sufficient.
+ * @param {string} path
  */
 function sign(path) {
   if (process.platform === 'darwin') execFileSync('codesign', ['--force', '--sign', '-', path]);

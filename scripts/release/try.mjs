@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'];
 
-const [command, ...first] = process.argv.slice(2);
+const [command = 'samsa', ...first] = process.argv.slice(2);
 const cwd = mkdtempSync(join(tmpdir(), 'samsa-try-'));
 const settings = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listeners=http://127.0.0.1:0', `log.dirs=${cwd}`];
 const args = [...first, ...settings.flatMap((setting) => ['--set', setting])];
@@ -28,6 +28,7 @@ try {
   broker.stdout.pipe(process.stdout);
   assert.equal(addresses.length, 2, 'the broker has not started');
   const server = ['--bootstrap-server', addresses[0].replace('PLAINTEXT://', '')];
+  /** @type {(args: string[], input?: string) => string} */
   const samsa = (args, input) => execFileSync(command, [...first, ...args, ...server], { input, encoding: 'utf8' });
   for (const codec of CODECS) samsa(['produce', 'codecs', '--compression', codec], `${codec.repeat(100)}\n`);
   assert.equal(samsa(['consume', 'codecs', '-e', '-f', '%s']), CODECS.map((codec) => codec.repeat(100)).join(''));

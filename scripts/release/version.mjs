@@ -11,15 +11,18 @@ import { firstReleaseEdits, UNPUBLISHED } from './first-release.mjs';
 
 const VERSION_IN_EXAMPLE = /(?<=samsa-(?:kafka|junit)-|\/samsa:|samsa-junit<\/artifactId>\s*<version>)\d+\.\d+\.\d+/g;
 
+/** @param {string} path */
 const read = (path) => readFileSync(path, 'utf8');
 const manifest = JSON.parse(read('package.json'));
 const { version } = manifest;
-const [heading] = /^## .*/m.exec(read('CHANGELOG.md'));
+const [heading] = /^## .*/m.exec(read('CHANGELOG.md')) ?? [''];
+/** @param {string} repository */
 const gitUrlOf = (repository) => `git+https://github.com/${repository}.git`;
 
 if (!/^\d+\.\d+\.\d+$/.test(version)) stop(`${version} would be published as the latest version. Use X.Y.Z.`);
 const [command, ...args] = process.argv.slice(2);
-({ prepare, check })[command](...args);
+if (command === 'prepare') prepare(args[0]);
+else check(args[0] ?? '', args[1] ?? '');
 
 function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], { encoding: 'utf8' }).trim()) {
   const [, repository] = /github\.com[:/]([^/]+\/[^/]+?)(?:\.git)?\/?$/.exec(remote) ?? [];
@@ -30,6 +33,7 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
     ...['README.md', 'docs/recipes/spring-boot/pom.xml', 'integrations/jvm/README.md'],
   ];
   const files = new Map(examples.map((path) => [path, read(path).replace(VERSION_IN_EXAMPLE, version)]));
+  /** @type {import('./first-release.mjs').Edit[]} */
   const edits = [
     ['CHANGELOG.md', /^## .*/m, `## ${version} - ${new Date().toISOString().slice(0, 10)}`],
     ['deploy/chart/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gm, version],
@@ -46,7 +50,12 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
   for (const [path, text] of files) writeFileSync(path, text);
 }
 
+/**
+ * @param {string} tag
+ * @param {string} repository
+ */
 function check(tag, repository) {
+  /** @param {string} problem */
   const refuse = (problem) => stop(`${problem}. Create the tag with \`npm version\` (CONTRIBUTING.md).`);
   if (tag !== `v${version}`) refuse(`the tag is ${tag}, but package.json has the version ${version}`);
   if (/^## (\S+) - \d{4}-\d\d-\d\d$/.exec(heading)?.[1] !== version) {

@@ -10,6 +10,7 @@ import { root } from '../bootstrap.mjs';
 const IMAGE = /\.(png|svg)$/;
 /** Matches either code or a Markdown link. Code is tried first, so that text inside code is not mistaken for a link. */
 const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\(([^)\s#:]+)(#[^)\s]*)?\)/gm;
+/** @type {Record<string, string>} */
 const LANGUAGES = {
   mjs: 'js',
   mts: 'ts',
@@ -39,6 +40,7 @@ export function collectPages() {
   // entries added during the iteration.
   const sources = new Set([...files].filter((path) => /^docs\/(adr\/)?[^/]+\.md$/.test(path)));
   sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
+  /** @type {[path: string, content: string | Buffer][]} */
   const pages = [];
   for (const source of sources) {
     if (REDIRECTED.has(source)) continue;
@@ -58,8 +60,10 @@ export function collectPages() {
   return pages;
 }
 
+/** @param {string} source */
 function pageOf(source) {
-  if (REDIRECTED.has(source)) return REDIRECTED.get(source);
+  const redirected = REDIRECTED.get(source);
+  if (redirected !== undefined) return redirected;
   if (source === 'docs/adr/README.md') return 'adr/index.md';
   if (source === 'CHANGELOG.md' || source === 'CONTRIBUTING.md') return source.toLowerCase();
   if (source.startsWith('docs/') && (source.endsWith('.md') || IMAGE.test(source))) return source.slice('docs/'.length);
@@ -68,16 +72,21 @@ function pageOf(source) {
   return `source/${source.replace(/\.md$/, '').replaceAll('.', '-')}.md`;
 }
 
+/**
+ * @param {string} source
+ * @param {Set<string>} files
+ */
 function markdownOf(source, files) {
   if (!files.has(source)) {
     const inside = [...files].filter((path) => path.startsWith(`${source}/`));
     if (inside.length === 0) throw new Error(`the docs link to ${source}, which does not exist`);
     const names = inside.map((path) => path.slice(source.length + 1));
+    /** @param {string} name */
     const item = (name) => (names.length > MAX_LINKED_FILES ? `- \`${name}\`` : `- [${name}](${name})`);
     return `# ${source}/\n\n${names.map(item).join('\n')}\n`;
   }
   const text = readFileSync(posix.join(root, source), 'utf8');
   if (source.endsWith('.md')) return text;
-  const extension = source.split(/[./]/).at(-1);
+  const extension = source.split(/[./]/).at(-1) ?? '';
   return `# ${source}\n\n\`\`\`\`${LANGUAGES[extension] ?? extension}\n${text}\`\`\`\`\n`;
 }

@@ -1,4 +1,6 @@
 /** Generates the site's reference pages from the built package. Each page is a `[path in the site, content]` pair. */
+
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,13 +11,17 @@ import { subcommandsIn } from './subcommands.mjs';
 
 const dist = join(root, 'dist');
 
-/** The `--help` text of every command and subcommand. */
+/**
+ * The `--help` text of every command and subcommand.
+ * @returns {Promise<[path: string, content: string][]>}
+ */
 export async function cliReference() {
   const intro =
     'The output of `--help` for every command. For an introduction, see [the command line guide](../cli.md).';
   return [['reference/cli.md', `# CLI reference\n\n${intro}\n\n${await helpOf([])}`]];
 }
 
+/** @param {string[]} command */
 async function helpOf(command) {
   const { stdout } = await promisify(execFile)(process.execPath, [join(dist, 'cli', 'main.js'), ...command, '--help']);
   const heading = `${command.length < 2 ? '##' : '###'} ${['samsa', ...command].join(' ')}`;
@@ -24,16 +30,21 @@ async function helpOf(command) {
   return text;
 }
 
-/** The operations that a running broker lists at `/docs`, and its OpenAPI document. */
+/**
+ * The operations that a running broker lists at `/docs`, and its OpenAPI document.
+ * @returns {Promise<[path: string, content: string][]>}
+ */
 export async function httpReference() {
-  const { startBroker } = await import(pathToFileURL(join(dist, 'index.js')));
+  const { startBroker } = await import(pathToFileURL(join(dist, 'index.js')).href);
   const broker = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   try {
+    /** @param {string} path */
     const get = async (path) => (await fetch(broker.httpUrl + path)).text();
     const sections = [...(await get('/docs')).matchAll(/<h2><code>(.*?)<\/code><\/h2>\n([\s\S]*?)<\/section>/g)];
     if (sections.length === 0) throw new Error('found no operations at /docs');
-    const operations = sections.map(([, operation, html]) => {
-      const [, before, curl, after] = /^([\s\S]*?)<pre>([\s\S]*?)<\/pre>([\s\S]*)$/.exec(html);
+    const operations = sections.map(([, operation, html = '']) => {
+      const [, before = '', curl = '', after = ''] =
+        /^([\s\S]*?)<pre>([\s\S]*?)<\/pre>([\s\S]*)$/.exec(html) ?? assert.fail(html);
       const tables = after.replaceAll(/<(\/?)h3>/g, '<$1h4>');
       return `## \`${operation}\`\n\n${raw(before)}\n\n\`\`\`sh\n${unescaped(curl)}\n\`\`\`\n\n${raw(tables)}\n`;
     });
@@ -48,18 +59,26 @@ export async function httpReference() {
   }
 }
 
-/** Escapes HTML, so that Markdown and Vue do not interpret it. */
+/**
+ * Escapes HTML, so that Markdown and Vue do not interpret it.
+ * @param {string} html
+ */
 function raw(html) {
   const tables = html.replaceAll('<table>', '<table tabindex="0"><tbody>').replaceAll('</table>', '</tbody></table>');
   return `<div v-pre class="raw-html">${tables.replaceAll('\n', ' ')}</div>`;
 }
 
+/** @param {string} html */
 function unescaped(html) {
+  /** @type {Record<string, string>} */
   const characters = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
-  return html.replaceAll(/&(\w+|#39);/g, (_, name) => characters[name]);
+  return html.replaceAll(/&(\w+|#39);/g, (entity, name) => characters[name] ?? entity);
 }
 
-/** Writes the TypeDoc options for the published declarations, and returns their path. */
+/**
+ * Writes the TypeDoc options for the published declarations, and returns their path.
+ * @param {string} site
+ */
 export function apiReference(site) {
   const entryPoints = Object.entries({ 'samsa-kafka': 'index.js', 'samsa-kafka/queue': 'queue/index.js' }).map(
     ([name, file]) => {

@@ -1,1 +1,0 @@
-export function subcommandsIn(help: string): string[];
