@@ -80,6 +80,3 @@ export const JOIN_GROUP_MEMBER_EPOCH = 0;
 export const LEAVE_GROUP_MEMBER_EPOCH = -1;
 /** Sent by a static member that leaves temporarily and keeps its assignment. */
 export const LEAVE_GROUP_STATIC_MEMBER_EPOCH = -2;
-
-/** The software name that Samsa's nodes and clients send in ApiVersions (KIP-511). */
-export const SOFTWARE_NAME = 'samsa';

@@ -32,9 +32,12 @@ export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
 }
 
-/** An operation on the log of a mirror partition. */
-export type MirrorOperation = 'append' | 'stop';
-export type MirrorRequest = MirrorOperation | 'schedule';
+/**
+ * An operation on the log of a mirror partition. `abort` appends the leader's own abort markers. Unlike the source's
+ * batches in an `append`, they already have this cluster's producer IDs.
+ */
+export type MirrorOperation = 'append' | 'abort' | 'stop';
+export type MirrorRequest = 'append' | 'stop' | 'schedule';
 
 /**
  * The special transactional ID that selects each mirror operation. An `append` request without records writes nothing,
@@ -52,41 +55,6 @@ export function mirrorOperationOf(transactionalId: string | null): MirrorRequest
   if (transactionalId === MIRROR_TRANSACTIONAL_IDS.schedule) return 'schedule';
   if (transactionalId === MIRROR_TRANSACTIONAL_IDS.append) return 'append';
   return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
-}
-
-/**
- * The start of the producer ID range used for mirrored batches. Clusters assign their own producer IDs sequentially
- * from 0, so they never reach this range.
- */
-const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
-/** The part of that range for each cluster that the batches have passed through. There is room for 4,096. */
-const IDS_PER_GENERATION = 2 ** 40;
-
-/**
- * Maps a source producer ID to the ID under which its mirrored batches are stored. An ID that the source has itself
- * copied moves on by one generation, so that it stays distinct from the source's own producers. Apply it only once.
- */
-export function mirroredProducerId(producerId: number): number {
-  if (producerId < 0) return producerId;
-  const shift = isMirroredProducerId(producerId) ? IDS_PER_GENERATION : 0;
-  return (
-    FIRST_MIRRORED_PRODUCER_ID + (((producerId % FIRST_MIRRORED_PRODUCER_ID) + shift) % FIRST_MIRRORED_PRODUCER_ID)
-  );
-}
-
-export function isMirroredProducerId(producerId: number): boolean {
-  return producerId >= FIRST_MIRRORED_PRODUCER_ID;
-}
-
-export type KnownProducers = Pick<ReadonlySet<number>, 'has'>;
-
-/**
- * Returns the ID under which a partition stores the batches of a source's producer. An ID that the partition already has
- * stays as it is: that of an abort marker from this broker, or one that an earlier version did not shift. This merges no
- * producers, because a source's log has the batches of older generations first.
- */
-export function storedProducerId(producerId: number, known: KnownProducers): number {
-  return isMirroredProducerId(producerId) && known.has(producerId) ? producerId : mirroredProducerId(producerId);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { api, bytes, int16, int64, nestedMessage } from './table.ts';
 
 export const ENVELOPE = api({
@@ -19,7 +20,7 @@ export const ENVELOPE = api({
      * forwarded request. The broker waits until it has caught up to this offset before responding to its client. Apache
      * Kafka never sends this field, and ignores it if it receives it.
      */
-    metadataOffset: int64('0+', { tagged: '0+', tag: 10_000, default: -1, ignorable: true }),
+    metadataOffset: int64('0+', { tagged: '0+', tag: TAGS.metadataOffset, default: -1, ignorable: true }),
   },
 });
 

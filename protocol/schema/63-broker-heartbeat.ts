@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { api, array, bool, int16, int32, int64 } from './table.ts';
 
 export const BROKER_HEARTBEAT = api({
@@ -18,7 +19,7 @@ export const BROKER_HEARTBEAT = api({
      * Samsa extension. The IDs of the partition leaders that the sending broker cannot reach. Apache Kafka never sends
      * this field, and ignores it if it receives it.
      */
-    unreachableBrokers: array('0+', 'int32', { tagged: '0+', tag: 10_000, ignorable: true }),
+    unreachableBrokers: array('0+', 'int32', { tagged: '0+', tag: TAGS.unreachableBrokers, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('0+'),

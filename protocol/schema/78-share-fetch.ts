@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { shareNodeEndpoint, topicIdPartitions } from './structs.ts';
 import { api, array, bool, int8, int16, int32, int64, records, string, struct, uuid } from './table.ts';
 
@@ -35,7 +36,7 @@ export const SHARE_FETCH = api({
      * Samsa extension. The number of records that the broker may acquire in addition to `maxRecords`. Only records that
      * have never been delivered qualify.
      */
-    prefetchRecords: int32('2+', { tagged: '2+', tag: 10_000, default: 0, ignorable: true }),
+    prefetchRecords: int32('2+', { tagged: '2+', tag: TAGS.prefetchRecords, default: 0, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('0+'),

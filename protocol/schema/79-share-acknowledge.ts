@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { shareNodeEndpoint } from './structs.ts';
 import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
@@ -24,12 +25,18 @@ export const SHARE_ACKNOWLEDGE = api({
            * Samsa extension. The reason why the records were released or rejected. If the records are dead-lettered,
            * the reason is stored with them in the dead-letter topic.
            */
-          errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
+          errorMessage: string('0+', {
+            tagged: '0+',
+            tag: TAGS.errorMessage,
+            nullable: '0+',
+            default: null,
+            ignorable: true,
+          }),
           /**
            * Samsa extension. If true, the released records were never passed to a handler, so the broker does not
            * increase their delivery count.
            */
-          isUnused: bool('0+', { tagged: '0+', tag: 10_001, default: false, ignorable: true }),
+          isUnused: bool('0+', { tagged: '0+', tag: TAGS.isUnused, default: false, ignorable: true }),
         }),
       }),
     }),

@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { recordStates } from './structs.ts';
 import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
@@ -23,9 +24,9 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
      * Samsa extension. If true, the request is addressed to the partition leader, which returns the `deliveries` field
      * and its own start offset, which may be ahead of the persisted one.
      */
-    asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
+    asksLeader: bool('0+', { tagged: '0+', tag: TAGS.asksLeader, default: false, ignorable: true }),
     /** Samsa extension. With `asksLeader`, requests the `states` field as well. */
-    asksStates: bool('0+', { tagged: '0+', tag: 10_001, default: false, ignorable: true }),
+    asksStates: bool('0+', { tagged: '0+', tag: TAGS.asksStates, default: false, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('0+'),
@@ -64,7 +65,7 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
                 dueMs: int32('0+'),
               }),
             },
-            { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true },
+            { tagged: '0+', tag: TAGS.deliveries, nullable: '0+', default: null, ignorable: true },
           ),
           states: recordStates(10_001),
         }),

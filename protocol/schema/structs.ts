@@ -2,6 +2,8 @@
  * Structs that are identical in several APIs. If Kafka ever changes one of them for just one API, give that API its own
  * copy.
  */
+
+import { TAGS } from '../samsa/tags.ts';
 import {
   array,
   bool,
@@ -170,7 +172,7 @@ export interface Coverage {
 
 /** A Samsa extension that requests the `coverage` of a listing. */
 export function asksCoverage(versions: Versions) {
-  return bool(versions, { tagged: versions, tag: 10_000, default: false, ignorable: true });
+  return bool(versions, { tagged: versions, tag: TAGS.asksCoverage, default: false, ignorable: true });
 }
 
 /** A Samsa extension with a `Coverage`. It lets any client tell whether the brokers' listings are complete. */
@@ -178,6 +180,6 @@ export function coverage(versions: Versions) {
   return struct(
     versions,
     { numPartitions: int32(versions), partitions: array(versions, 'int32') },
-    { tagged: versions, tag: 10_000, nullable: versions, default: null, ignorable: true },
+    { tagged: versions, tag: TAGS.coverage, nullable: versions, default: null, ignorable: true },
   );
 }

@@ -81,13 +81,13 @@ export interface Backup extends ClusterState {
   readonly clusterId: string;
   readonly topics: readonly ArchivedTopic[];
   /** The number of pending delayed messages that the backup lacks, because it has no copy of the scheduler's log. */
-  readonly delayedMessages?: number;
+  readonly delayedMessages: number;
   /** Whether topics were selected, in which case the scheduler's log has no messages for the others. */
-  readonly isSelection?: boolean;
-  /** The cut offsets were read between this time and the time in the ID. Earlier versions did not record it. */
-  readonly cutAfterMs?: number;
+  readonly isSelection: boolean;
+  /** The cut offsets were read between this time and the time in the ID. */
+  readonly cutAfterMs: number;
   /** One sentence for each other thing that the backup lacks, or that cannot be restored from it. */
-  readonly omissions?: readonly string[];
+  readonly omissions: readonly string[];
   /** The names of the partitions that have lost records which the previous backup has. */
   readonly truncated?: readonly string[];
 }

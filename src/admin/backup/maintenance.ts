@@ -119,7 +119,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
       continue;
     }
     for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
-    for (const sentence of backup.omissions ?? []) lastOmittedIn.set(sentence, id);
+    for (const sentence of backup.omissions) lastOmittedIn.set(sentence, id);
     if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);

@@ -147,7 +147,7 @@ export async function backupSource(
   const isAfter = (id: string): boolean => atMs !== undefined && backupTimeMs(id) > atMs;
   const first = await archive.readBackup(backupId ?? ids.find(isAfter) ?? ids.at(-1)!);
   // If a backup read its cut offsets around the point in time, they may be on either side of it.
-  const isDuring = isAfter(first.id) && (first.cutAfterMs ?? Number.POSITIVE_INFINITY) <= atMs!;
+  const isDuring = isAfter(first.id) && first.cutAfterMs <= atMs!;
   const nextId = isDuring && backupId === undefined ? ids[ids.indexOf(first.id) + 1] : undefined;
   const backup = nextId === undefined ? first : await archive.readBackup(nextId);
   const { id } = backup;
@@ -161,14 +161,14 @@ export async function backupSource(
     warnings.push(`backup ${id} began before the requested time, and may lack the last records before it`);
   }
   for (const each of new Set([earlier ?? backup, backup]))
-    for (const sentence of each.omissions ?? []) warnings.push(`backup ${each.id}: ${sentence}`);
+    for (const sentence of each.omissions) warnings.push(`backup ${each.id}: ${sentence}`);
   const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
     nextId === undefined
       ? topic
       : { ...topic, partitions: topic.partitions.map((each) => ({ ...each, earlierOffset: 0 })) },
   );
   const needsEarlier = topics.some(({ partitions }) => partitions.some(({ endsEarly }) => endsEarly));
-  for (const { id: of, delayedMessages = 0 } of needsEarlier ? [previous!, backup] : [backup]) {
+  for (const { id: of, delayedMessages } of needsEarlier ? [previous!, backup] : [backup]) {
     if (delayedMessages > 0)
       warnings.push(`backup ${of} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
   }

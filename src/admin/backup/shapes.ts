@@ -101,9 +101,9 @@ export const BACKUP_SHAPE = object({
   ),
   quotas: list(object({ owner: map(optional(text)), values: map(when(Number.isFinite)) })),
   users: list(text),
-  delayedMessages: optional(count),
-  isSelection: optional(flag),
-  cutAfterMs: optional(count),
-  omissions: optional(list(text)),
+  delayedMessages: count,
+  isSelection: flag,
+  cutAfterMs: count,
+  omissions: list(text),
   truncated: optional(list(text)),
 });

@@ -110,7 +110,7 @@ export class AclSync {
     await revoke(AclPermission.ALLOW);
     const missing = copies.filter((_, at) => !existing.has(keys[at]!));
     // An ACL that this cluster had before is its own, and stays if the source revokes it.
-    await this.#ledger.add([...kept].filter((key) => this.#ledger.adopts || !existing.has(key)));
+    await this.#ledger.add([...kept].filter((key) => !existing.has(key)));
     await addAcls(this.#destination, missing);
     await revoke(AclPermission.DENY);
     const claimed =

@@ -4,7 +4,7 @@
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { mirroredProducerId } from '../../../protocol/samsa/mirror.ts';
+import { mirroredProducerId } from '../../../protocol/samsa/producer-ids.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest } from '../../../protocol/schema/02-list-offsets.ts';
 import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-producers.ts';

@@ -100,7 +100,7 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   for (const group of used)
     notes.push(`group ${group} has consumed in this cluster, so it is not rewound to its position in the source`);
   const changes = different.filter((each) => ahead.has(each) || !used.has(each.group));
-  await ledger.add(await mapInSlices(source, ledger.adopts ? offsets : changes, ledgerItem));
+  await ledger.add(await mapInSlices(source, changes, ledgerItem));
   for (const { group, reason, isRefused } of await writeGroupOffsets(destination, changes)) {
     groups.delete(group);
     if (isRefused) sync.problems.push(`the offsets of group ${group} are incomplete, because ${reason}. ${IF_REFUSED}`);

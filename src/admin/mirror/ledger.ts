@@ -18,11 +18,6 @@ const HASH_CHARS = 12;
 const HASHES_PER_CONFIG = 2000;
 
 export class Ledger {
-  /**
-   * Whether the mirror was started by a version without a ledger. It then takes over whatever equals the source, which
-   * is what that version assumed.
-   */
-  adopts: boolean;
   readonly #cluster: Cluster;
   readonly #prefix: string;
   #hashes: ReadonlySet<string>;
@@ -30,25 +25,23 @@ export class Ledger {
   #stored: (string | undefined)[] = [];
 
   /** @param configs the cluster-wide broker configs */
-  constructor(cluster: Cluster, mirror: string, configs: ReadonlyMap<string, string>, hasTopics: boolean) {
+  constructor(cluster: Cluster, mirror: string, configs: ReadonlyMap<string, string>) {
     this.#cluster = cluster;
     this.#prefix = ledgerPrefix(mirror);
     for (let at = 0; configs.has(this.#prefix + at); at++) this.#stored.push(configs.get(this.#prefix + at));
     this.#hashes = new Set(
       this.#stored.flatMap((value) => value!.split(',')).filter((hash) => hash.length === HASH_CHARS),
     );
-    this.adopts = hasTopics && this.#stored.length === 0;
   }
 
   has(item: string): boolean {
     return this.#hashes.has(hashOf(item));
   }
 
-  /** Stores the ledger even if it is empty, which distinguishes a new mirror from one that `adopts`. */
   async add(items: Iterable<string>): Promise<void> {
     const added = new Set((await mapInSlices(this.#cluster, items, hashOf)).filter((hash) => !this.#hashes.has(hash)));
-    if (added.size === 0 && this.#stored[0] !== undefined) return;
-    await this.#store([...this.#hashes, ...added]);
+    // After a failed write, the stored list may lack entries.
+    if (added.size > 0 || this.#stored.includes(undefined)) await this.#store([...this.#hashes, ...added]);
   }
 
   async remove(items: Iterable<string>): Promise<void> {
@@ -57,7 +50,7 @@ export class Ledger {
   }
 
   async #store(hashes: readonly string[]): Promise<void> {
-    const length = Math.max(1, this.#stored.length, Math.ceil(hashes.length / HASHES_PER_CONFIG));
+    const length = Math.max(this.#stored.length, Math.ceil(hashes.length / HASHES_PER_CONFIG));
     const values = Array.from(
       { length },
       (_, at) => hashes.slice(at * HASHES_PER_CONFIG, (at + 1) * HASHES_PER_CONFIG).join() || 'empty',

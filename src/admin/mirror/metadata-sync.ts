@@ -66,7 +66,7 @@ export class MetadataSync {
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
     const { mirror, source, destination, definition, localConfigs } = options;
-    this.#ledger = new Ledger(destination, mirror, localConfigs, this.#ownTopics().length > 0);
+    this.#ledger = new Ledger(destination, mirror, localConfigs);
     this.#acls = new AclSync(source, destination, definition.acls, this.#ledger);
     this.#schemas = new SchemaSync(source, destination, definition, options.localSchemasTopic);
   }
@@ -96,7 +96,6 @@ export class MetadataSync {
       result,
     );
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
-    await this.#ledger.add([]);
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
     const added = names(topics).filter((name) => localTopic(name) === undefined);
     await attempt('ACLs', this.#acls.read(result.notes));
@@ -125,7 +124,6 @@ export class MetadataSync {
     const { groups = [], shared } = (await attempt('group offsets', syncGroups(sync))) ?? {};
     result.copied.groups = groups.length;
     await copyAcls(ResourceType.GROUP, groups, (group) => shared?.has(group) ?? true);
-    if (result.problems.length === 0) this.#ledger.adopts = false;
     const listed = new Set(names(topics));
     await attempt('deleted topics', this.#findDeleted(this.#ownTopics().filter((name) => !listed.has(name))));
     const deleted = [...this.#missingSinceMs.keys()].filter((name) => this.isDeleted(name));

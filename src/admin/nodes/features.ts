@@ -1,6 +1,7 @@
 /** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
-import { SOFTWARE_NAME, UpgradeType } from '../../../protocol/constants.ts';
+import { UpgradeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
 import type { Cluster } from '../../client/cluster.ts';

@@ -2,8 +2,9 @@
  * Defines the group configs (KIP-1240): the allowed keys, their defaults, and the limits that the broker imposes on
  * them.
  */
-import { reservedNameProblem } from '../../../protocol/dead-letters.ts';
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import { reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';

@@ -2,8 +2,8 @@
  * Explains applications' mistakes (ADR 0135). It observes requests, collects bounded evidence, and runs the detectors
  * on demand. With `samsa.diagnostics=full`, it also runs them while clients are active, and logs what they find.
  */
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
-import { JOIN_GROUP_MEMBER_EPOCH, SOFTWARE_NAME } from '../../../protocol/constants.ts';
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
+import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import type {
   ApplicationFinding,
@@ -27,7 +27,8 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ObservedRequest, RequestObserver } from '../dispatch/observation.ts';
 import { apiName } from '../dispatch/request-stats.ts';
 import { wouldAllow } from '../handlers/access/access.ts';
-import type { ClientSession, RequestContext } from '../handlers/request-context.ts';
+import { isLikelyBroker } from '../handlers/access/broker-identity.ts';
+import type { ClientSession } from '../handlers/request-context.ts';
 import { isLocal, type Link, senderOf } from './collectors/clients.ts';
 import { Collectors } from './collectors/collectors.ts';
 import { isRoutine } from './collectors/writes.ts';
@@ -41,7 +42,7 @@ import type { DiagnosticsPorts } from './ports.ts';
 import type { TraceLog } from './trace.ts';
 import { Tracer } from './tracer.ts';
 
-const { READ, CLUSTER_ACTION } = AclOperation;
+const { READ } = AclOperation;
 
 const LOGGER = 'samsa.findings';
 const EXAMINE_MS = 2000;
@@ -54,10 +55,8 @@ const METRICS_AGE_MS = 15_000;
 const UNOBSERVED = new Set<Message>(
   [ENVELOPE, DESCRIBE_FINDINGS, DESCRIBE_CLIENTS, READ_TRACE, READ_EVIDENCE].map(([request]) => request),
 );
-/** The client IDs of brokers on the inter-broker listener. Apache Kafka's, in the second group, send no software name. */
-const NODE_CLIENT_ID = /^broker-(\d+)(?:(-fetcher-\d+|-txn-marker-sender)$|-|$)/;
-/** The client IDs of the broker's own in-process clients. */
-const OWN_CLIENT_ID = /^(broker-\d+-|samsa-(embedded|init)$)/;
+/** The in-process clients of the embedded API and of `--init`. */
+const OWN_CLIENT_IDS: ReadonlySet<string> = new Set(['samsa-embedded', 'samsa-init']);
 
 /** The state that an embedded broker or cluster keeps across its brokers and their restarts. */
 export interface TestDiagnostics {
@@ -158,25 +157,13 @@ export class Diagnostics implements RequestObserver {
   #isFromApplication({ context, connection }: ObservedRequest): boolean {
     let isApplication = this.#isApplication.get(context.session);
     if (isApplication === undefined) {
-      isApplication = isLocal(connection) ? !OWN_CLIENT_ID.test(context.clientId) : !this.#isFromNode(context);
+      isApplication = isLocal(connection)
+        ? context.brokerClaim === null && !OWN_CLIENT_IDS.has(context.clientId)
+        : !isLikelyBroker(this.#ports, context);
       // The principal is not known before authentication.
       if (context.session.sasl?.isComplete !== false) this.#isApplication.set(context.session, isApplication);
     }
     return isApplication;
-  }
-
-  /** A client can choose any ID, so that alone does not make it a broker. */
-  #isFromNode(context: RequestContext): boolean {
-    const { clientId, listenerName, session } = context;
-    const { authorizer, config, image } = this.#ports;
-    const [, id, ofApacheKafka] = NODE_CLIENT_ID.exec(clientId) ?? [];
-    if (id === undefined || listenerName !== config.interBrokerListenerName) return false;
-    const isPeer = ofApacheKafka !== undefined && Number(id) !== config.nodeId && image().brokers.has(Number(id));
-    if (session.softwareName !== SOFTWARE_NAME && !isPeer) return false;
-    return (
-      session.sasl?.isComplete === false ||
-      wouldAllow(authorizer, context, CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_NAME)
-    );
   }
 
   /** Called for a client that ends before its first request, because only one side uses TLS. */

@@ -1,4 +1,5 @@
 import type { RequestHeader } from '../../../protocol/headers.ts';
+import { type BrokerClaim, brokerClaimOf } from '../../../protocol/samsa/client-ids.ts';
 import type { Connection, ResponseTurn } from '../../common/net/connection.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
 import { CloseConnection } from '../handlers/handler.ts';
@@ -16,6 +17,9 @@ const UNKNOWN = 'unknown';
 interface Peer {
   readonly clientHost: string;
   principal: Principal;
+  /** The client ID of the latest request, which is parsed again only if it changes. */
+  clientId: string;
+  brokerClaim: BrokerClaim | null;
   readonly session: ClientSession;
 }
 
@@ -45,6 +49,8 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
   const peer: Peer = {
     clientHost: `/${connection.clientHost}`,
     principal,
+    clientId: '',
+    brokerClaim: null,
     session: { softwareName: UNKNOWN, softwareVersion: UNKNOWN, sasl },
   };
   peers.set(connection, peer);
@@ -62,6 +68,7 @@ export class ConnectionRequestContext implements RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string;
+  readonly brokerClaim: BrokerClaim | null;
   readonly clientHost: string;
   readonly clientPort: number;
   readonly listenerName: string;
@@ -86,10 +93,16 @@ export class ConnectionRequestContext implements RequestContext {
     stats: RequestStats,
     principalOf: PrincipalOf,
   ) {
-    const { clientHost, principal, session } = peerOf(connection, principalOf);
+    const peer = peerOf(connection, principalOf);
+    const { clientHost, principal, session } = peer;
     this.apiVersion = apiVersion;
     this.correlationId = correlationId;
     this.clientId = clientId ?? '';
+    if (this.clientId !== peer.clientId) {
+      peer.clientId = this.clientId;
+      peer.brokerClaim = brokerClaimOf(this.clientId);
+    }
+    this.brokerClaim = peer.brokerClaim;
     this.clientHost = clientHost;
     this.clientPort = connection.clientPort;
     this.listenerName = connection.listenerName;

@@ -1,9 +1,10 @@
 /** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic IDs, KIP-595 divergence). */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
-import { CONSUMER_REPLICA_ID, INVALID_SESSION_ID, IsolationLevel, SOFTWARE_NAME } from '../../../protocol/constants.ts';
+import { CONSUMER_REPLICA_ID, INVALID_SESSION_ID, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';

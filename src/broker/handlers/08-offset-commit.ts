@@ -2,7 +2,6 @@
 
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
-import { isMirrorWriter } from '../../common/config/mirror-keys.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { handler } from './handler.ts';
@@ -22,7 +21,7 @@ export const offsetCommit = handler({
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.clientId);
+    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const commit = (offsets: CommitRequest['offsets']) =>
@@ -34,7 +33,7 @@ export const offsetCommit = handler({
         knowsMemberEpochs: context.apiVersion >= FIRST_VERSION_WITH_MEMBER_EPOCHS,
         offsets,
         retentionMs: retentionTimeMs === NO_RETENTION_TIME ? null : retentionTimeMs,
-        isCopy: isMirrorWriter(context.clientId),
+        isCopy: context.brokerClaim?.isMirror === true,
       });
     const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);
     return { topics };

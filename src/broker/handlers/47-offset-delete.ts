@@ -12,7 +12,7 @@ export const offsetDelete = handler({
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle({ groupId, topics }, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.clientId);
+    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     const responses = await respondForPartitions(topics, false, context, broker, (known) =>
       broker.groups.deleteOffsets(
         groupId,

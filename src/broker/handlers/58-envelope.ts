@@ -1,7 +1,7 @@
 /** Envelope (KIP-590): wraps a request that a broker forwards on behalf of a client. */
 
-import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { decodePrincipal, type Principal } from '../../common/security/principal.ts';
 import { handler } from './handler.ts';

@@ -21,7 +21,7 @@ export const alterShareGroupOffsets = handler({
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.clientId);
+    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     checkShareProtocol(broker);
     checkShareGroupId(groupId);
     const startOffsets = new Map<string, Map<number, number>>();

@@ -15,7 +15,7 @@ export const deleteShareGroupOffsets = handler({
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.clientId);
+    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     checkShareProtocol(broker);
     const requested = topics.map(({ topicName }) => ({
       topicName,

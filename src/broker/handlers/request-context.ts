@@ -1,3 +1,4 @@
+import { type BrokerClaim, brokerClaimOf } from '../../../protocol/samsa/client-ids.ts';
 import { poolClient } from '../../common/collections/fair-pool.ts';
 import type { SecurityProtocol } from '../../common/config/listeners.ts';
 import { networkOf } from '../../common/platform/network/ip-address.ts';
@@ -21,6 +22,8 @@ export interface RequestContext {
   readonly correlationId: number;
   /** The client ID from the request header, or an empty string if the client sent none. */
   readonly clientId: string;
+  /** Null unless the client ID is a broker's. That proves nothing: see `access/broker-identity.ts`. */
+  readonly brokerClaim: BrokerClaim | null;
   /** The client's address in Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
   readonly clientPort: number;
@@ -82,6 +85,7 @@ export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'pr
 export function contextWithin(outer: RequestContext, changes: Partial<RequestContext>): RequestContext {
   return {
     ...outer,
+    brokerClaim: changes.clientId === undefined ? outer.brokerClaim : brokerClaimOf(changes.clientId),
     acceptsFileRegions: false,
     decisions: null,
     // Forward these methods explicitly, because object spread does not copy methods from the prototype.

@@ -4,6 +4,7 @@
  */
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { TAGS } from '../../../protocol/samsa/tags.ts';
 import type { UnknownTaggedField } from '../../../protocol/schema/table.ts';
 import type { EpochEntry } from '../log/directories/checkpoint-file.ts';
 import type { Log } from '../log/log.ts';
@@ -27,17 +28,10 @@ export interface LogEnd {
 }
 
 /**
- * The tag number of this field. It is far above Kafka's own tags, which start at 0, to avoid collisions. Tag 10000 is
- * already used for the list of unreachable brokers.
+ * The encoded size of a `LogEnd` without its epochs: a UUID, three int32 values, an int64, and one byte each for
+ * `isDamaged` and the number of epochs.
  */
-const TAG = 10_001;
-/** An optional field with one `isDamaged` byte per entry. It is separate so that earlier builds can ignore it. */
-const DAMAGED_TAG = 10_002;
-/**
- * The encoded size of a `LogEnd` without its epochs: a UUID, three int32 values, an int64, and one byte for the number
- * of epochs.
- */
-const ENTRY_BYTES = 37;
+const ENTRY_BYTES = 38;
 /** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
@@ -66,15 +60,14 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField[] {
     data.writeInt32BE(end.leaderEpoch, 20);
     data.writeInt32BE(end.lastEpoch, 24);
     data.writeBigInt64BE(BigInt(end.endOffset), 28);
-    let at = data.writeUInt8(end.epochs.length, 36);
+    data.writeUInt8(Number(end.isDamaged), 36);
+    let at = data.writeUInt8(end.epochs.length, 37);
     for (const { epoch, startOffset } of end.epochs) {
       at = data.writeBigInt64BE(BigInt(startOffset), data.writeInt32BE(epoch, at));
     }
     return data;
   });
-  const fields = [{ tag: TAG, data: Buffer.concat(entries) }];
-  const damaged = Buffer.from(ends.map(({ isDamaged }) => Number(isDamaged)));
-  return damaged.includes(1) ? [...fields, { tag: DAMAGED_TAG, data: damaged }] : fields;
+  return [{ tag: TAGS.logEnds, data: Buffer.concat(entries) }];
 }
 
 /**
@@ -82,14 +75,13 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField[] {
  * heartbeat from an Apache Kafka broker.
  */
 export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEnd[] | undefined {
-  let data = fields.find(({ tag }) => tag === TAG)?.data;
+  let data = fields.find(({ tag }) => tag === TAGS.logEnds)?.data;
   if (data === undefined) return undefined;
-  const damaged = fields.find(({ tag }) => tag === DAMAGED_TAG)?.data;
   const ends: LogEnd[] = [];
   while (data.length > 0) {
-    const size = ENTRY_BYTES + (data[36] ?? 0) * EPOCH_BYTES;
+    const size = ENTRY_BYTES + (data[37] ?? 0) * EPOCH_BYTES;
     if (data.length < size)
-      throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} is truncated in the middle of an entry`);
+      throw new KafkaError('INVALID_REQUEST', `tagged field ${TAGS.logEnds} is truncated in the middle of an entry`);
     const epochs: EpochEntry[] = [];
     for (let at = ENTRY_BYTES; at < size; at += EPOCH_BYTES) {
       epochs.push({ epoch: data.readInt32BE(at), startOffset: Number(data.readBigInt64BE(at + 4)) });
@@ -101,7 +93,7 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
       lastEpoch: data.readInt32BE(24),
       endOffset: Number(data.readBigInt64BE(28)),
       epochs,
-      isDamaged: damaged?.[ends.length] === 1,
+      isDamaged: data[36] === 1,
     });
     data = data.subarray(size);
   }

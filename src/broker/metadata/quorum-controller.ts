@@ -8,6 +8,7 @@
 
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { brokerClaimOf } from '../../../protocol/samsa/client-ids.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -368,7 +369,7 @@ export class QuorumController implements Controller {
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>, clientId = ''): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader)
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
-    fenceMirrorCoordinator(this.#state, clientId, this.#raft.nodeId);
+    fenceMirrorCoordinator(this.#state, brokerClaimOf(clientId), this.#raft.nodeId);
     const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#ports);
     if (records.length > writing.maxRecords) {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');

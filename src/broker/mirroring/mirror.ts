@@ -4,8 +4,8 @@
  */
 
 import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import { coordinatorToken, MIRROR_PURPOSE } from '../../../protocol/samsa/client-ids.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { coordinatorToken } from '../../common/config/mirror-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { adminBrokerOf } from '../metadata/admin-broker.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -39,7 +39,7 @@ export class Mirror {
     this.name = name;
     this.settings = settings;
     this.#ports = ports;
-    this.#destination = openAdminClient(ports, ports.metadata.image(), 'mirror');
+    this.#destination = openAdminClient(ports, ports.metadata.image(), MIRROR_PURPOSE);
     void this.#open();
   }
 

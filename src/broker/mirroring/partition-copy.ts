@@ -192,7 +192,7 @@ export class PartitionCopy {
     const offset = endOffset < gapEnd ? await this.#abortInGap(endOffset, gapEnd) : endOffset;
     for (const append of mirrorAppends(batches, offset, nextOffset)) {
       if (!this.isCurrent) return;
-      await this.#append(append.records);
+      await this.#append('append', append.records);
     }
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
@@ -201,9 +201,9 @@ export class PartitionCopy {
     this.problem = null;
   }
 
-  async #append(records: Buffer): Promise<void> {
+  async #append(operation: 'append' | 'abort', records: Buffer): Promise<void> {
     await new Promise((appended, refused) =>
-      this.partition.startMirrorOperation('append', records, { appended, refused }),
+      this.partition.startMirrorOperation(operation, records, { appended, refused }),
     );
   }
 
@@ -249,7 +249,7 @@ export class PartitionCopy {
     while (offset < end && this.isCurrent) {
       const markers = abortMarkers(log.producers, offset, this.#clock.now(), end - offset);
       if (markers.length === 0) break;
-      await this.#append(Buffer.concat(markers));
+      await this.#append('abort', Buffer.concat(markers));
       offset += markers.length;
       if (slices.isOver) await slices.pause();
     }
@@ -268,7 +268,7 @@ export class PartitionCopy {
     const [ours] = allBatches(Buffer.concat(records));
     for (const buffer of records) this.#buffers.release(buffer);
     if (ours === undefined) return true;
-    adoptBatch(theirs, ours.partitionLeaderEpoch, new Set([ours.producerId]));
+    adoptBatch(theirs, ours.partitionLeaderEpoch);
     const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
     if (fields.some((field) => ours[field] !== theirs[field])) return false;
     const isCompacted = ours.count !== theirs.count || ours.deleteHorizonMs !== theirs.deleteHorizonMs;

@@ -1,3 +1,4 @@
+import { brokerClientId } from '../../../protocol/samsa/client-ids.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { Diagnostics, type TestDiagnostics } from '../diagnostics/diagnostics.ts';
@@ -29,7 +30,7 @@ export function openDiagnostics(
       shares,
       brokerClient,
       // Injected faults spare this client ID.
-      localClient: () => localClient({ clientId: `broker-${config.nodeId}-diagnostics` }),
+      localClient: () => localClient({ clientId: brokerClientId(config.nodeId, 'diagnostics') }),
     },
     tests,
   );

@@ -3,7 +3,7 @@
  * inter-broker listener.
  */
 
-import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import type { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';

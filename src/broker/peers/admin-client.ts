@@ -3,6 +3,7 @@
  * 0062).
  */
 
+import { brokerClientId } from '../../../protocol/samsa/client-ids.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
 import { type Excerpt, excerptsBy, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
@@ -28,7 +29,7 @@ export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, 
   const { nodeId, interBrokerListenerName: listener } = config;
   const settings = {
     ...clientConfig(new Map(), () => ''),
-    clientId: `broker-${nodeId}-${purpose}`,
+    clientId: brokerClientId(nodeId, purpose),
     bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
   };
   const { clientId, requestTimeoutMs } = settings;

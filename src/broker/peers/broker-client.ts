@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { brokerClientId } from '../../../protocol/samsa/client-ids.ts';
 import { envelopeRequest } from '../../../protocol/schema/58-envelope.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { Api } from '../../client/connection/broker-connection.ts';
@@ -38,14 +39,14 @@ export class BrokerClient {
     this.#brokers = nodeConnections.client(
       interBrokerListenerName,
       {
-        clientId: `broker-${nodeId}`,
+        clientId: brokerClientId(nodeId),
         requestTimeoutMs: REQUEST_TIMEOUT_MS,
         memory: { readBuffer: Buffer.allocUnsafeSlow(READ_BUFFER_BYTES), frames: buffers },
       },
       serve,
     );
     this.#brokersForUsers = nodeConnections.client(interBrokerListenerName, {
-      clientId: `broker-${nodeId}-users`,
+      clientId: brokerClientId(nodeId, 'users'),
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
     });
   }

@@ -1,7 +1,7 @@
 /** Converts Raft requests and responses between their internal form and Kafka's protocol messages. */
 
-import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { errorName } from '../../../protocol/errors.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
 import { voteRequest, voteResponse } from '../../../protocol/schema/52-vote.ts';

@@ -7,7 +7,7 @@ import type { Random } from '../../common/platform/random.ts';
 import type { MessageIndex } from './message-index.ts';
 import type { TargetKey } from './records.ts';
 
-/** Lower IDs were issued sequentially by earlier versions. */
+/** All IDs have the same number of digits. */
 const FIRST_ID = 10 ** 14;
 /** Clients accept 15 digits. The margin leaves room for the consecutive IDs of a batch. */
 const ID_COUNT = BigInt(10 ** 15 - FIRST_ID - 10 ** 9);

@@ -19,8 +19,8 @@ import {
   WILDCARD,
 } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { RESOLVED_TOPIC_SUFFIX } from '../../../protocol/samsa/dead-letters.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';

@@ -1,7 +1,7 @@
 /** Parses the acknowledgements that members send for their acquired records. */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
-import { MAX_ERROR_LENGTH } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { MAX_ERROR_LENGTH } from '../../../protocol/samsa/dead-letters.ts';
 import type { OffsetRange } from './window.ts';
 
 /** An acknowledgement batch as sent by clients. It has either one type for all offsets or one type per offset. */

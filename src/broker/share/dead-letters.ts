@@ -1,17 +1,17 @@
 /** Writes a share group's rejected and undeliverable records to its dead-letter topic (KIP-1191). */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { CompressionType } from '../../../protocol/records/compression.ts';
 import {
   DLQ_HEADER_PREFIX,
   ERROR_HEADER,
   isDeadLetterHeader,
   reservedNameProblem,
   TIMESTAMP_HEADER,
-} from '../../../protocol/dead-letters.ts';
-import { type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record } from '../../../protocol/records/batch.ts';
-import { buildBatch } from '../../../protocol/records/builder.ts';
-import type { CompressionType } from '../../../protocol/records/compression.ts';
+} from '../../../protocol/samsa/dead-letters.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import { nextTurn, sleep } from '../../common/async/sleep.ts';

@@ -1,6 +1,6 @@
-import { SOFTWARE_NAME } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponseLeniently, encodeRequest } from '../../../protocol/frames.ts';
+import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
 import { SASL_HANDSHAKE } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { API_VERSIONS, apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
 import { SASL_AUTHENTICATE } from '../../../protocol/schema/36-sasl-authenticate.ts';

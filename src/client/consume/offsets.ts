@@ -25,19 +25,17 @@ export type Isolation = 'read_uncommitted' | 'read_committed';
 /**
  * The offset of each partition's first record at or after `timestamp` (milliseconds), or −1 if there is none. Also
  * accepts `EARLIEST` and `LATEST`. Results are keyed by `topic-partition`.
- * @param ignored partitions that fail with this error are omitted
  */
 export async function listOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   timestamp: number,
   isolation?: Isolation,
-  ignored?: ErrorName,
 ): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   await cluster.retrying(async () => {
     const left = partitions.filter((each) => !found.has(partitionName(each)));
-    const response = await listOffsetsOnce(cluster, left, timestamp, isolation, ignored);
+    const response = await listOffsetsOnce(cluster, left, timestamp, isolation);
     for (const [name, offset] of response.found) found.set(name, offset);
     if (response.failure !== undefined) throw response.failure;
   });
@@ -53,7 +51,6 @@ export async function listOffsetsOnce(
   partitions: readonly TopicPartition[],
   timestamp: number,
   isolation: Isolation = 'read_uncommitted',
-  ignored?: ErrorName,
 ): Promise<{
   readonly found: ReadonlyMap<string, number>;
   /** The timestamps of the records at those offsets, or −1 if the lookup was not by time. */
@@ -91,8 +88,7 @@ export async function listOffsetsOnce(
     }
   };
   await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
-  const failure = worstOf(failures.filter((each) => !(each instanceof KafkaError && each.error === ignored)));
-  return { found, timestamps, failure };
+  return { found, timestamps, failure: worstOf(failures) };
 }
 
 /** Selects the error to report: the first non-retriable one, or the first one if all are retriable. */

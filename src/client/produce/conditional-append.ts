@@ -2,14 +2,13 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
 import type { NewRecord } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { conditionalProducerId } from '../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { groupByLeader } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 
 const TIMEOUT_MS = 10_000;
-/** The first producer ID that `appendOnce` uses. Controllers allocate IDs from 0 and never reach this range. */
-const FIRST_PRODUCER_ID = 2 ** 52;
 
 /**
  * Appends a batch in such a way that, of all the writers that saw the log end at `offset`, at most one succeeds (ADR
@@ -28,7 +27,7 @@ export async function appendOnce(
   const { byLeader, leaderless } = await groupByLeader(cluster, [place]);
   const [leader] = byLeader.keys();
   if (leader === undefined) throw leaderless.get(place);
-  const batch = buildBatch(records, { producerId: FIRST_PRODUCER_ID + offset, producerEpoch: 0, baseSequence: 0 });
+  const batch = buildBatch(records, { producerId: conditionalProducerId(offset), producerEpoch: 0, baseSequence: 0 });
   const responses = await produce(
     (api, body) => cluster.toLeader(leader, [place], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
     { name: place.topic, partitionData: [{ index: place.partition, records: batch }] },

@@ -9,8 +9,8 @@ import {
   LATEST_TIMESTAMP,
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
-import { DLQ_HEADER_PREFIX, MAX_ERROR_LENGTH, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { DLQ_HEADER_PREFIX, MAX_ERROR_LENGTH, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/samsa/dead-letters.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';

@@ -1,7 +1,7 @@
 /** Lists, counts, retries and discards the dead letters of a queue (KIP-1191, ADR 0099). */
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/samsa/dead-letters.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';

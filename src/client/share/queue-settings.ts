@@ -1,7 +1,7 @@
 /** Queue settings are stored as share group configs, so they apply to workers in any language. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/dead-letters.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
 import { MAX_SCHEDULE_MS } from '../../../protocol/samsa/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';

@@ -5,9 +5,9 @@ import {
   nextSessionEpoch,
   ShareAcquireMode,
 } from '../../../protocol/constants.ts';
-import { MAX_ERROR_LENGTH } from '../../../protocol/dead-letters.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
+import { MAX_ERROR_LENGTH } from '../../../protocol/samsa/dead-letters.ts';
 import { SHARE_FETCH, shareFetchRequest, type shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';

@@ -60,20 +60,6 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
 
 export const MIRROR_CLIENT_ID = 'samsa-mirror';
 
-/** Whether a client ID is one with which a mirror writes to its own cluster. It must never grant anything. */
-export function isMirrorWriter(clientId: string): boolean {
-  return /^broker-\d+-mirror(?:\.|$)/.test(clientId);
-}
-
-/**
- * The end of a coordinator's client ID, which is its fencing token (ADR 0094). It differs for each start of a mirror,
- * and changes with the decision to promote. A definition from an earlier version has no ID.
- */
-export function coordinatorToken(mirror: string, definition: string, stopping: string | undefined): string {
-  const id = /"id":"([\w-]{22})"\}$/.exec(definition)?.[1] ?? '';
-  return `mirror.${mirror}.${id}.${stopping === undefined ? 'syncing' : 'stopping'}`;
-}
-
 export const MIRROR_NAME = /^[\w-]{1,64}$/;
 
 /**

@@ -27,9 +27,6 @@ export interface FaultsOptions {
   readonly expectations?: Expectations;
 }
 
-/** Matches the client IDs of inter-broker requests. A fault affects those requests only if it names their client ID. */
-const BROKER_CLIENT_ID = /^broker-\d+(-|$)/;
-
 export class Faults {
   readonly expectations: Expectations;
   readonly #options: FaultsOptions;
@@ -77,7 +74,8 @@ export class Faults {
     if (this.#active.size === 0) return this.#held.get(context.session);
     const candidate = candidateOf(intercepted);
     const request = { api: candidate.api, clientId: candidate.clientId };
-    const isInternal = request.clientId === OWN_CLIENT_ID || BROKER_CLIENT_ID.test(request.clientId);
+    // A fault affects the requests of brokers and of the test itself only if it names their client ID.
+    const isInternal = request.clientId === OWN_CLIENT_ID || context.brokerClaim !== null;
     const matching = [...this.#active].filter(
       ({ fault, selection }) => (!isInternal || fault.clientId === request.clientId) && selection.matches(candidate),
     );

@@ -278,7 +278,7 @@ it("a source cannot add ACLs to a topic or group that has become the destination
   expect(principals).toEqual(['User:alice', 'User:alice']);
 });
 
-it('a copy of a copy can finish a transaction that an earlier version stored under the unshifted producer ID', async () => {
+it('a marker that the source has itself copied does not end a transaction of one of its own producers', async () => {
   const world = new Sites(1);
   const { cluster } = await world.open();
   const topic = { name: 'copy', partitions: 1, configs: new Map(), mirror: 'old', source: 'x' };
@@ -286,11 +286,14 @@ it('a copy of a copy can finish a transaction that an earlier version stored und
   const place = { topic: 'copy', partition: 0 };
   const append = (records: Buffer) =>
     world.finish(cluster.retrying(() => sendMirrorOperation(cluster, place, 'append', records)));
-  // This stores the ID 2^52 + 7, which earlier versions also stored for the source's ID 2^52 + 7.
+  // This stores the ID 2^52 + 7, which must stay distinct from the source's ID 2^52 + 7.
   await append(buildBatch([EMPTY], { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
   const marker = { producerEpoch: 0, timestamp: 0, coordinatorEpoch: 0, baseOffset: 1 };
   await append(buildEndTxnMarker({ ...marker, type: 'commit', producerId: 2 ** 52 + 7 }));
-  expect(world.nodes[0]!.broker.replicas.get(place).log.lastStableOffset).toBe(2);
+  const { log } = world.nodes[0]!.broker.replicas.get(place);
+  expect(log.lastStableOffset).toBe(0);
+  await append(buildEndTxnMarker({ ...marker, type: 'commit', producerId: 7, baseOffset: 2 }));
+  expect(log.lastStableOffset).toBe(3);
 });
 
 it.each(['restore', 'mirror'] as const)('a %s does not supply the topic of the schema registry', async (how) => {

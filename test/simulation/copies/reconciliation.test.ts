@@ -397,7 +397,7 @@ it.each(['mirror', 'restore'])('a %s copies the other configs of a group that ha
 
 async function startAclSync() {
   const { world, old, fresh } = await start();
-  const ledger = new Ledger(fresh.cluster, 'old', new Map(), false);
+  const ledger = new Ledger(fresh.cluster, 'old', new Map());
   const acls = new AclSync(old.cluster, fresh.cluster, 'mirrored', ledger);
   const sync = (topics = ['orders']) =>
     world.finish(acls.read([]).then(() => acls.copy(ResourceType.TOPIC, topics, () => false)));

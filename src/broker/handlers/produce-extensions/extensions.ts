@@ -17,41 +17,25 @@ import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { mirrorOperationOf } from '../../../../protocol/samsa/mirror.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
-import { OWN_LISTENER } from '../../../common/config/listeners.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
 import type { AppendInfo } from '../../log/appends/appender.ts';
 import { fenceMirrorCoordinator } from '../../metadata/control/mirror-control.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { mayDoToCluster } from '../access/access.ts';
+import { isProvenBroker } from '../access/broker-identity.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { PartitionProduce, type ProduceCall, type ProduceRequest, type Sender } from '../shared/partition-produce.ts';
 import { isSchedulerRequest, ScheduledRecords, serveBroker, serveClient, serveCopies } from './scheduling.ts';
 
-/** Matches the client ID that `BrokerClient` uses, and captures the broker ID. */
-const BROKER_CLIENT_ID = /^broker-(\d+)$/;
-
 const CLIENT: Sender = { isBroker: false, isUrgent: false };
 
 /** @throws NOT_COORDINATOR if the sender is a mirror's former coordinator */
 export function identifySender(request: ProduceRequest, context: RequestContext, broker: BrokerContext): Sender {
-  fenceMirrorCoordinator(broker.image(), context.clientId);
-  if (!isSentByBroker(request, context, broker)) return CLIENT;
+  fenceMirrorCoordinator(broker.image(), context.brokerClaim);
+  if (!isProvenBroker(broker, context, request.transactionalId)) return CLIENT;
   // Only `sendBatch` sets a transactional ID. A broker's other batches keep their order.
   return { isBroker: true, isUrgent: request.transactionalId !== null };
-}
-
-/**
- * Without an authorizer, every client has the ClusterAction permission, so a broker proves its identity with its
- * incarnation ID (see `sendBatch`).
- */
-function isSentByBroker(request: ProduceRequest, context: RequestContext, broker: BrokerContext): boolean {
-  const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
-  if (id === undefined) return false;
-  if (context.listenerName !== broker.config.interBrokerListenerName && context.listenerName !== OWN_LISTENER)
-    return false;
-  if (broker.authorizer !== null) return mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);
-  return request.transactionalId === broker.image().brokers.get(Number(id))?.incarnationId;
 }
 
 /**

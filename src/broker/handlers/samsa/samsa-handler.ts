@@ -1,5 +1,5 @@
-import { SOFTWARE_NAME } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { SOFTWARE_NAME } from '../../../../protocol/samsa/client-ids.ts';
 import type { BrokerContext } from '../context.ts';
 
 /** What all handlers of Samsa's own APIs declare (ADR 0200). Other clients must see the same ApiVersions as in Kafka. */

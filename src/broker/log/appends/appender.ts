@@ -390,7 +390,8 @@ export class Appender {
     if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     for (const batch of found) {
-      adoptBatch(batch, leaderEpoch, this.#log.producers);
+      if (operation === 'append') adoptBatch(batch, leaderEpoch);
+      else batch.setPartitionLeaderEpoch(leaderEpoch);
       this.#book(batch);
     }
     this.#log.stageUntil(last.nextOffset);

@@ -2,12 +2,8 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
-import {
-  type KnownProducers,
-  MAX_APPEND_OFFSETS,
-  type MirrorOperation,
-  storedProducerId,
-} from '../../../../protocol/samsa/mirror.ts';
+import { MAX_APPEND_OFFSETS, type MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
+import { mirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
 import { readMarker } from './producer-checks.ts';
@@ -61,11 +57,11 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
  * Rewrites a batch from the source cluster with this cluster's leader epoch and with a producer ID that cannot collide
  * with a local producer's.
  */
-export function adoptBatch(batch: BatchView, leaderEpoch: number, known: KnownProducers): void {
+export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
   // Message formats from before Kafka 0.11 have neither a leader epoch nor a producer ID.
   if (batch.magic < 2) return;
   batch.setPartitionLeaderEpoch(leaderEpoch);
-  const producerId = storedProducerId(batch.producerId, known);
+  const producerId = mirroredProducerId(batch.producerId);
   if (producerId !== batch.producerId) batch.setProducerId(producerId);
 }
 

@@ -5,7 +5,7 @@
  */
 
 import type { BatchView } from '../../../../protocol/records/batch.ts';
-import { isMirroredProducerId } from '../../../../protocol/samsa/mirror.ts';
+import { isMirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
@@ -62,10 +62,6 @@ export class ProducerState {
 
   get size(): number {
     return this.#producers.size;
-  }
-
-  has(producerId: number): boolean {
-    return this.#producers.has(integerKey(producerId));
   }
 
   entries(): Iterable<ProducerEntry> {

@@ -41,8 +41,7 @@ export function followingChanges(
     const isNew = change?.before === null;
     const growth = brokers.size > 0 || isNew ? grow(state, config, growing, topic) : [];
     const isDone = change?.before != null && isGrowing(change.before) && !isGrowing(topic);
-    // Earlier Samsa versions and Apache Kafka may have stored a `min.insync.replicas` value that exceeds the topic's
-    // replica count.
+    // Apache Kafka may have stored a `min.insync.replicas` value that exceeds the topic's replica count.
     const isTooHigh =
       brokers.size > 0 && effectiveMinIsr(state, config, growing.name) < configuredMinIsr(state, config, growing.name);
     if (growth.length === 0 && !isNew && !isDone && !isTooHigh) return [];

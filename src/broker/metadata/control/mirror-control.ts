@@ -4,13 +4,8 @@
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import {
-  coordinatorToken,
-  isMirrorKey,
-  MIRROR_TOPIC_KEYS,
-  mirrorKey,
-  mirrorTopicState,
-} from '../../../common/config/mirror-keys.ts';
+import { type BrokerClaim, coordinatorToken } from '../../../../protocol/samsa/client-ids.ts';
+import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorKey, mirrorTopicState } from '../../../common/config/mirror-keys.ts';
 import { adminBrokerOf } from '../admin-broker.ts';
 import type { Configs, MetadataImage } from '../image/image.ts';
 
@@ -45,14 +40,14 @@ function transitionFault(before: Configs | null, after: Configs): string | undef
  */
 export function fenceMirrorCoordinator(
   image: MetadataImage,
-  clientId: string,
+  sender: BrokerClaim | null,
   controllerId = image.controllerId,
 ): void {
-  const mirror = /^broker-\d+-mirror\.([\w-]+)\./.exec(clientId)?.[1];
-  if (mirror === undefined) return;
+  if (!sender?.coordinatedMirror) return;
+  const { nodeId, purpose, coordinatedMirror: mirror } = sender;
   const configs = image.configs(ConfigResourceType.BROKER, '');
   const definition = configs.get(mirrorKey(mirror, 'definition'));
   const token = definition && coordinatorToken(mirror, definition, configs.get(mirrorKey(mirror, 'stopping')));
-  if (clientId === `broker-${adminBrokerOf({ brokers: image.brokers, controllerId })}-${token}`) return;
-  throw new KafkaError('NOT_COORDINATOR', `${clientId} is not the current coordinator of mirror ${mirror}`);
+  if (nodeId === adminBrokerOf({ brokers: image.brokers, controllerId }) && purpose === token) return;
+  throw new KafkaError('NOT_COORDINATOR', `broker ${nodeId} is not the current coordinator of mirror ${mirror}`);
 }

@@ -1,6 +1,7 @@
 /** Validates topic names, using the same error messages as Kafka. */
-import { RESOLVED_TOPIC_SUFFIX } from '../../../../protocol/dead-letters.ts';
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { RESOLVED_TOPIC_SUFFIX } from '../../../../protocol/samsa/dead-letters.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../../protocol/samsa/scheduling.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';

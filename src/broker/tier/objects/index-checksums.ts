@@ -22,7 +22,7 @@ export function formatIndexChecksums(indexes: SegmentIndexes): Buffer {
 
 /**
  * Whether an index matches its stored checksum. Also returns true if the segment has no checksums because it was
- * uploaded by Apache Kafka or by an earlier version of Samsa.
+ * uploaded by Apache Kafka.
  */
 export function matchesChecksum(customMetadata: Buffer | null, type: IndexType, index: Buffer): boolean {
   if (customMetadata?.length !== HEADER.length + FIELD_BYTES) return true;

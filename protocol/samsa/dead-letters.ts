@@ -1,5 +1,5 @@
 /** The record headers that the broker adds to a dead-lettered record. */
-import { RETRY_TOPIC_PREFIX } from './samsa/scheduling.ts';
+import { RETRY_TOPIC_PREFIX } from './scheduling.ts';
 
 /**
  * The prefix of Kafka's dead-letter headers (KIP-1191). It is followed by `topic`, `partition`, `offset`, `group`,

@@ -1,0 +1,23 @@
+/**
+ * The tagged fields (KIP-482) that Samsa adds to Kafka's messages, and that Apache Kafka ignores. Kafka's own tags count
+ * up from 0. A tag is unique within its struct, and is never reused.
+ */
+export const TAGS = {
+  // Envelope
+  metadataOffset: 10_000,
+  // BrokerHeartbeat
+  unreachableBrokers: 10_000,
+  logEnds: 10_001,
+  // ShareFetch
+  prefetchRecords: 10_000,
+  // ShareAcknowledge
+  errorMessage: 10_000,
+  isUnused: 10_001,
+  // DescribeShareGroupOffsets
+  asksLeader: 10_000,
+  asksStates: 10_001,
+  deliveries: 10_000,
+  // ListGroups and ListTransactions
+  asksCoverage: 10_000,
+  coverage: 10_000,
+} as const;
