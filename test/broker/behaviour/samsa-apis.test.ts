@@ -1,4 +1,5 @@
 /** Samsa's own APIs (ADR 0200): who sees them, who may use them, and what survives their encoding. */
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, CLUSTER_NAME, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { decodeWhole, encodeWhole } from '../../../protocol/codec.ts';
@@ -18,6 +19,7 @@ import { evidenceFromWire } from '../../../src/broker/diagnostics/leader-evidenc
 import { readReport } from '../../../src/client/samsa/reports.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
+import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 
 test("ApiVersions lists them only for Samsa's own clients", async () => {
   const client = await (await startTestBroker()).connect();
@@ -117,4 +119,10 @@ test("another broker's times are converted to this broker's clock, but its durat
   expect(evidenceFromWire(decodeWhole(response, 0, sent), 61_000).partitions[0]!.reads).toMatchObject([
     { firstMs: 60_100, closedMs: null, rewind: { atMs: 60_900, intervalMs: 50 } },
   ]);
+});
+
+test('docs/extensions.md lists every API with its key and versions', () => {
+const page = readFileSync(new URL('../../../docs/extensions.md', import.meta.url), 'utf8');
+const rows = samsaApis.map(({ request }) => `| ${request.apiKey} | ${request.name.replace(/Request$/, '')} | ${request.versions}`);
+expect(page.match(/^\| \d+ \| \w+ \| \S+/gm)).toEqual(rows);
 });
