@@ -7,7 +7,7 @@ import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
 import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import { AUTHORIZER_KEYS } from './security/authorizer-config.ts';
+import { AUTHORIZER_KEYS, STANDARD_AUTHORIZER } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
 
 /** Prefixes of keys that Kafka passes through to plugins and listeners. These keys are never reported as unknown. */
@@ -79,8 +79,7 @@ export function warningsAbout(settings: Settings): string[] {
     } else if (key.startsWith('rsm.config.') || key.startsWith('remote.log.storage.manager.class.')) {
       storagePluginKeys.push(key);
     } else if (findBrokerKey(key) === undefined) {
-      if (isAuthorizerKey(key) && settings.text('authorizer.class.name')) continue;
-      if (isListenerKey(key)) continue;
+      if (isAuthorizerKey(key) || isListenerKey(key)) continue;
       if (isConfluentKey(key)) confluentKeys.push(key);
       else idle.push(key);
     } else if (key === 'sasl.jaas.config') {
@@ -88,6 +87,12 @@ export function warningsAbout(settings: Settings): string[] {
     } else if (!implemented.has(key) && value.trim() !== (defaultText(key) ?? '')) {
       idle.push(key);
     }
+  }
+  const aclKeys = AUTHORIZER_KEYS.filter((key) => settings.originals.has(key));
+  if (aclKeys.length > 0 && !settings.text('authorizer.class.name')) {
+    warnings.push(
+      `ACLs are off, so every client may do everything. To enforce ${aclKeys.join(' and ')}, set authorizer.class.name=${STANDARD_AUTHORIZER}.`,
+    );
   }
   if (idle.length > 0) warnings.push(noEffectWarning(idle));
   if (storagePluginKeys.length > 0) warnings.push(storagePluginWarning(storagePluginKeys, settings));

@@ -151,8 +151,8 @@ describe('a warning is reported', () => {
     [['zookeeper.connect=x'], 'zookeeper.connect has no effect: this key no longer exists in Apache Kafka 4.'],
     [['num.io.threads=9'], 'Samsa recognizes num.io.threads, but does not use it yet.'],
     [
-      ['num.io.threads=9', 'super.users=User:a', 'background.threads=10'],
-      'Samsa recognizes num.io.threads, super.users, but does not use them yet.',
+      ['num.io.threads=9', 'num.network.threads=9', 'background.threads=10'],
+      'Samsa recognizes num.io.threads, num.network.threads, but does not use them yet.',
     ],
   ])('for %j', (set, warning) => {
     expect(loadBrokerConfig({ set }).warnings).toEqual([warning]);
