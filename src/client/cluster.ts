@@ -1,3 +1,4 @@
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { CoordinatorType } from '../../protocol/constants.ts';
 import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { CorruptBatchError } from '../../protocol/records/verified-batches.ts';
@@ -76,6 +77,8 @@ export class Cluster {
   readonly #open: OpenBroker;
   readonly #connections = new ConnectionPool();
   #brokers = new Map<number, Address>();
+  /** The IDs of the brokers that have been reached at an advertised address. */
+  #reached = new Set<number>();
   /** Leader IDs by topic and partition; −1 for leaderless partitions. */
   #leaders = new Map<string, number[]>();
   /** Child clients created by `apart`. They are closed together with this one. */
@@ -100,6 +103,7 @@ export class Cluster {
   apart(ports: Partial<ClientPorts> = {}): Cluster {
     const apart = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
     apart.#brokers = this.#brokers;
+    apart.#reached = this.#reached;
     apart.#leaders = this.#leaders;
     apart.#hasConnected = this.#hasConnected;
     this.#apart.add(apart);
@@ -147,12 +151,34 @@ export class Cluster {
     if (!this.#brokers.has(nodeId)) await this.metadata([]);
     const address = this.#brokers.get(nodeId);
     if (address === undefined) throw new KafkaError('BROKER_NOT_AVAILABLE', `the cluster has no live broker ${nodeId}`);
+    return this.#advertised(nodeId, address);
+  }
+
+  async #advertised(nodeId: number, address: Address): Promise<BrokerLink> {
     try {
-      return await this.at(address);
+      const link = await this.at(address);
+      this.#reached.add(nodeId);
+      return link;
     } catch (failure) {
-      if (isWrongBroker(failure)) this.#brokers.delete(nodeId);
-      throw failure;
+      if (!isWrongBroker(failure)) throw failure;
+      // An address that has worked before may have been reassigned, and its broker will register a new one.
+      const cause = this.#reached.has(nodeId) ? null : await this.#otherClusterAt(nodeId, address).catch(() => null);
+      this.#brokers.delete(nodeId);
+      throw cause ?? failure;
     }
+  }
+
+  async #otherClusterAt(nodeId: number, { host, port }: Address): Promise<KafkaError | null> {
+    const link = await this.#open({ host, port }, this.config, this.ports);
+    const { clusterId: found } = await link.send(METADATA, { topics: [] }).finally(() => link.close());
+    const { clusterId, brokers } = await this.metadata([]);
+    const isAdvertised = brokers.some((each) => each.host === host && each.port === port);
+    if (!isAdvertised || sameClusterId(found ?? '', clusterId ?? '')) return null;
+    return new KafkaError(
+      'INCONSISTENT_CLUSTER_ID',
+      `broker ${nodeId} advertises ${hostAndPort(host, port)}, but from here that address belongs to another cluster (${found}). ` +
+        'Set its advertised.listeners to an address that leads to it, such as the forwarded port',
+    );
   }
 
   /**
@@ -249,8 +275,10 @@ export class Cluster {
 
   /** The connection to the coordinator of a group or transactional ID. */
   async coordinator(key: string, kind?: CoordinatorKind): Promise<BrokerLink> {
-    const { host, port } = await this.findCoordinator(key, kind);
-    return this.at({ host, port });
+    const { nodeId, host, port } = await this.findCoordinator(key, kind);
+    // Only the metadata has the cluster ID, which keeps the request from reaching another cluster at that address.
+    if (!this.#brokers.has(nodeId)) await this.metadata([]);
+    return this.#advertised(nodeId, { ...this.#brokers.get(nodeId), host, port });
   }
 
   /**

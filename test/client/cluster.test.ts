@@ -142,7 +142,9 @@ describe('cluster client', () => {
     const cluster = clusterAt(own.port, { 'default.api.timeout.ms': '100' });
     const producer = new Producer(cluster);
     const [refused] = await producer.send('t', [{ value: 'a' }]);
-    expect(refused!.error?.message).toBe(`127.0.0.1:${other.port} is not broker 1 of this cluster`);
+    expect(refused!.error?.message).toContain(
+      `127.0.0.1:${other.port}, but from here that address belongs to another cluster`,
+    );
     expect((await clusterAt(other.port).metadata(null)).topics).toEqual([]);
     await own.restart({ listeners });
     expect((await producer.send('t', [{ value: 'a' }]))[0]!.error).toBeNull();
