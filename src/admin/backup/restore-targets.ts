@@ -10,14 +10,16 @@ import { listOffsets } from '../../client/consume/offsets.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
+import { isPortableConfig } from '../../common/config/topic-keys.ts';
 import type { Account } from '../copy/account.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { readTopics, topicMatcher } from '../copy/topics.ts';
-import { adaptConfigs, isPortableConfig, listMirrorTopics, type NewMirrorTopic } from '../mirror/mirror-topics.ts';
+import { adaptConfigs, listMirrorTopics, type NewMirrorTopic } from '../mirror/mirror-topics.ts';
 import { BackupError } from './archive.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import type { RestoreSource, SourceTopic } from './restore-source.ts';
+import { findUnused } from './unused-topics.ts';
 
 export interface Target {
   readonly source: SourceTopic;
@@ -112,7 +114,10 @@ function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyM
   }));
 }
 
-/** Returns the topics left by an interrupted run of this restore. Rejects if any other target topic already exists. */
+/**
+ * Returns the topics left by an interrupted run of this restore, and the unused topics that it replaces, with their
+ * replication factors. Rejects if any other target topic already exists.
+ */
 export async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn, omit }: Account) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
@@ -127,11 +132,17 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
   // topics.
   const isPromoting = restores.some(({ isStopping }) => isStopping);
   const { topics } = await cluster.retrying(() => cluster.metadata([...sources.keys()]));
-  const taken = topics.filter(({ name, errorCode }) => errorCode === ErrorCode.NONE && !unfinished.has(name!));
+  const existing = topics.filter(({ name, errorCode }) => errorCode === ErrorCode.NONE && !unfinished.has(name!));
+  const writable = existing.filter(({ name }) => !isPromoting && !mirrors.some((each) => each.name === name));
+  const unused = new Map(
+    (await findUnused(cluster, writable)).map(({ name, partitions }) => [name!, partitions[0]!.replicaNodes.length]),
+  );
+  if (unused.size > 0) warn(`the restore replaces empty topics, and their configs: ${someOf(unused.keys())}`);
+  const taken = existing.filter(({ name }) => !unused.has(name!));
   if (taken.length > 0 && !isPromoting) {
     throw new BackupError(
-      `a restore never overwrites a topic, and these exist: ${taken.map(({ name }) => name).join(', ')}. ` +
-        'Select others with --topics, or use --rename OLD=NEW',
+      `a restore never overwrites a topic, and these have been used: ${taken.map(({ name }) => name).join(', ')}. ` +
+        'Delete them, select others with --topics, or use --rename OLD=NEW',
     );
   }
   const absent = topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -139,14 +150,15 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
   if (deleted.size > 0)
     omit(`topics that were deleted since the earlier run need another restore, with --topics: ${someOf(deleted)}`);
   const factor = targets[0]?.topic.replicationFactor;
-  const others = topics.filter(({ partitions }) =>
-    partitions.some(({ replicaNodes }) => replicaNodes.length !== factor),
+  const others = topics.filter(
+    ({ name, partitions }) =>
+      !unused.has(name!) && partitions.some(({ replicaNodes }) => replicaNodes.length !== factor),
   );
   if (factor !== undefined && others.length > 0)
     warn(
       `--replication-factor does not apply to ${someOf(others.map(({ name }) => name!))}, which an earlier run has created`,
     );
-  return { unfinished, isPromoting, deleted };
+  return { unfinished, isPromoting, deleted, unused };
 }
 
 /**

@@ -60,6 +60,7 @@ import {
 } from './restore-targets.ts';
 import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
+import { deleteUnused } from './unused-topics.ts';
 
 export interface RestoreResult extends AccountResult {
   /** The ID of the restored backup, or null if the source was a tiered storage bucket. */
@@ -99,13 +100,15 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   source.warnings.forEach(omit);
   const targets = selectTargets(source, options, account);
   await checkMirrorSupport(cluster);
-  const { unfinished, isPromoting, deleted } = await findUnfinished(cluster, targets, account);
+  const { unfinished, isPromoting, deleted, unused } = await findUnfinished(cluster, targets, account);
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
-  const missing: NewMirrorTopic[] = [];
-  for (const { topic } of targets.filter((each) => !isPromoting && !unfinished.has(each.topic.name))) {
+  const validated = async (topic: NewMirrorTopic): Promise<NewMirrorTopic> => {
     const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
-    missing.push({ ...topic, configs: withSourceDefaults(topic.configs, effective) });
-  }
+    return { ...topic, configs: withSourceDefaults(topic.configs, effective) };
+  };
+  const missing: NewMirrorTopic[] = [];
+  for (const { topic } of isPromoting ? [] : targets)
+    if (!unfinished.has(topic.name) && !unused.has(topic.name)) missing.push(await validated(topic));
 
   const plan = await planRestore(cluster, source, targets, options, account);
   const { cut, offsets, acls, quotas } = plan;
@@ -146,6 +149,11 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   if (options.dryRun !== true) {
     signal.throwIfAborted();
     if (!isPromoting) {
+      for (const { topic } of targets.filter((each) => unused.has(each.topic.name))) {
+        await deleteUnused(cluster, topic.name);
+        const replicationFactor = topic.replicationFactor ?? unused.get(topic.name);
+        missing.push(await validated({ ...topic, replicationFactor }));
+      }
       // Create the ACLs first, so that the restored records are never readable without them.
       await addAcls(cluster, acls);
       for (const topic of missing) await createMirrorTopic(cluster, topic);

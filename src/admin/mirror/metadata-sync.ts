@@ -9,6 +9,7 @@ import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
+import { isPortableConfig } from '../../common/config/topic-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
@@ -17,7 +18,7 @@ import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
 import { syncGroups } from './group-sync.ts';
 import { Ledger } from './ledger.ts';
-import { adaptConfigs, createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
+import { adaptConfigs, createMirrorTopic } from './mirror-topics.ts';
 import { SchemaSync } from './schema-sync.ts';
 
 /**

@@ -18,16 +18,9 @@ import { inParallel } from '../../common/async/in-parallel.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
-import { findTopicKey } from '../../common/config/topic-keys.ts';
+import { findTopicKey, isPortableConfig } from '../../common/config/topic-keys.ts';
 import { deletedBefore } from '../copy/account.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
-
-/**
- * Matches the topic configs that depend on the source cluster's brokers and storage, and so must not be copied to
- * another cluster.
- */
-const CLUSTER_SPECIFIC =
-  /^(?:min\.insync\.replicas$|preallocate$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|internal\.|local\.retention\.)/;
 
 export const CLUSTER_SPECIFIC_NOTE =
   'replication, min.insync.replicas, preallocate and tiering follow the defaults of this cluster';
@@ -55,11 +48,6 @@ export interface NewMirrorTopic {
 export interface MirrorTopic extends MirrorTopicState {
   readonly name: string;
   readonly partitions: number;
-}
-
-/** Whether a topic config has the same meaning in another cluster, and can therefore be copied there. */
-export function isPortableConfig(name: string): boolean {
-  return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
 }
 
 /**

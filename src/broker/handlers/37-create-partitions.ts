@@ -3,6 +3,7 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_PARTITIONS } from '../../../protocol/schema/37-create-partitions.ts';
+import { mirrorConflict } from '../metadata/control/mirror-control.ts';
 import { createPartitions as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -24,7 +25,12 @@ export const createPartitions = handler({
     const mayAlter = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.ALTER, name);
     const times = new Map<string, number>();
     for (const { name } of topics) times.set(name, (times.get(name) ?? 0) + 1);
-    const accepted = topics.filter(({ name }) => times.get(name) === 1 && mayAlter(name));
+    const allowed = topics.filter(({ name }) => times.get(name) === 1 && mayAlter(name));
+    const conflicts = allowed.map(({ name }) => ({
+      name,
+      error: mirrorConflict(broker.image(), context.brokerClaim, name, 'the partition count'),
+    }));
+    const accepted = allowed.filter((_, at) => conflicts[at]!.error === null);
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const results = await broker.controller.write(
       (state, ports) => decide(state, ports, { topics: accepted, validateOnly }, admit),
@@ -38,7 +44,7 @@ export const createPartitions = handler({
         ...[...times.keys()]
           .filter((name) => times.get(name) === 1 && !mayAlter(name))
           .map((name) => ({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: null })),
-        ...results.map(({ name, error }) => ({
+        ...[...conflicts.filter(({ error }) => error !== null), ...results].map(({ name, error }) => ({
           name,
           errorCode: error?.errorCode ?? ErrorCode.NONE,
           errorMessage: error?.message ?? null,

@@ -1,6 +1,7 @@
 /** Implements `samsa backup` and `samsa restore`. */
 
-import { resolve } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';
 import { takeBackup } from '../../admin/backup/backup.ts';
@@ -11,7 +12,7 @@ import { parseTime } from '../../client/consume/offset-spec.ts';
 import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
-import { openStore } from '../../common/storage/open-store.ts';
+import { directoryOf, openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printNotCopied } from './account.ts';
@@ -30,6 +31,7 @@ interface SharedFlags {
 export function backup(session: Session, flags: SharedFlags & { to: string; full?: boolean }): Promise<number> {
   const { cluster, output } = session;
   return withStore(session, flags.to, async (store, transfer) => {
+    if (store.name.startsWith('file:')) refuseLogDirectory(directoryOf(store.name));
     const result = await takeBackup(cluster, store, { ...flags, ...transfer, topics: patternsOf(flags) });
     const { id, topics, groups, acls, hasSchemas, copiedBytes, totalBytes, warnings } = result;
     finish(session, result, warnings);
@@ -42,6 +44,17 @@ export function backup(session: Session, flags: SharedFlags & { to: string; full
     else output.line(`backup ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
     printNotCopied(output, result);
   });
+}
+
+/** Throws if the path is a broker's log directory, or is inside one. */
+function refuseLogDirectory(path: string): void {
+  const directory = existsSync(path) ? realpathSync(path) : path;
+  if (existsSync(join(directory, 'meta.properties'))) {
+    throw new UsageError(
+      `${directory} is a log directory, so a backup inside it would be lost with the data. Use --to with a directory on another disk, or a bucket`,
+    );
+  }
+  if (dirname(directory) !== directory) refuseLogDirectory(dirname(directory));
 }
 
 export function listBackups(session: Session, url: string): Promise<number> {

@@ -1,5 +1,10 @@
 /** Implements `samsa consume` and `samsa tail`, which print messages from topics. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import { isBeingRestored } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { UNFINISHED_RESTORE_ADVICE } from '../../admin/mirror/mirror-status.ts';
+import { listMirrorTopics } from '../../admin/mirror/mirror-topics.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../../client/consume/offset-spec.ts';
 import type { Isolation } from '../../client/consume/offsets.ts';
@@ -40,8 +45,23 @@ type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
  */
 export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const print = printer(session, flags);
+  await reportRestores(session, topics, flags);
   if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
   else await consumePartitions(session, await partitionsOf(session, topics, flags), flags, print);
+}
+
+/** A topic returns no records until its restore is complete, so `--exit-at-end` would never reach its end. */
+async function reportRestores({ cluster, stderr }: Session, topics: readonly string[], flags: ConsumeFlags) {
+  const mirrors = await listMirrorTopics(cluster, topics).catch((failure: unknown) => {
+    // A consumer need not have the permission to describe configs.
+    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return [];
+    throw failure;
+  });
+  for (const { name } of mirrors.filter(isBeingRestored)) {
+    const message = `${name} cannot be read yet, because its restore is running or was interrupted. ${UNFINISHED_RESTORE_ADVICE}`;
+    if (flags.exitAtEnd === true) throw new KafkaError('OFFSET_NOT_AVAILABLE', message);
+    stderr.write(`samsa: waiting: ${message}\n`);
+  }
 }
 
 export interface TailFlags extends Omit<ConsumeFlags, 'offset' | 'group' | 'count'> {

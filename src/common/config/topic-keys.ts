@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { didYouMean } from '../collections/closest-name.ts';
 import { type TopicKey, topicKeys } from './catalogue/topic.ts';
-import { mirrorTopicCatalogue } from './mirror-keys.ts';
+import { isMirrorKey, mirrorTopicCatalogue } from './mirror-keys.ts';
 
 const catalogue: ReadonlyMap<string, TopicKey> = new Map<string, TopicKey>([
   ...Object.entries(topicKeys),
@@ -13,8 +13,20 @@ const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
   ['.minutes', 60_000],
 ];
 
+/**
+ * Matches the topic configs that depend on the source cluster's brokers and storage, and so must not be copied to
+ * another cluster.
+ */
+const CLUSTER_SPECIFIC =
+  /^(?:min\.insync\.replicas$|preallocate$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|internal\.|local\.retention\.)/;
+
 export function findTopicKey(name: string): TopicKey | undefined {
   return catalogue.get(name);
+}
+
+/** Whether a topic config has the same meaning in another cluster, and can therefore be copied there. */
+export function isPortableConfig(name: string): boolean {
+  return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
 }
 
 /** Describes a broker key that provides the default of a topic key. Returns undefined for other broker keys. */

@@ -74,6 +74,6 @@ function invalid(message: string): StoreError {
 }
 
 /** On Windows, a URL without a drive letter refers to the current drive, as a path in `log.dirs` does. */
-function directoryOf(url: string): string {
+export function directoryOf(url: string): string {
   return fileURLToPath(new URL(url.replace(/^file:\/\/(?=\/[^/])/, ''), pathToFileURL('/')));
 }

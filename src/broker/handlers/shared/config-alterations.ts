@@ -8,9 +8,11 @@ import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constant
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
+import { isPortableConfig } from '../../../common/config/topic-keys.ts';
 import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
+import { mirrorConflict } from '../../metadata/control/mirror-control.ts';
 import type { AlteredConfigs } from '../../metadata/controller-requests.ts';
 import { checkConfigAccess, mayDoToCluster, mayDoToTopic } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
@@ -56,7 +58,7 @@ const KEPT_TYPES: ReadonlySet<number> = new Set([
 export async function alterResources<R extends Resource>(
   resources: readonly R[],
   context: RequestContext,
-  broker: Pick<BrokerContext, 'authorizer' | 'checkListenerConfigs' | 'config' | 'listenerType' | 'sandbox'>,
+  broker: Pick<BrokerContext, 'authorizer' | 'checkListenerConfigs' | 'config' | 'image' | 'listenerType' | 'sandbox'>,
   alteration: Alteration<R>,
 ) {
   const settled = new Map<R, KafkaError | null>();
@@ -171,7 +173,7 @@ function preprocess<R extends Resource>(
   resource: R,
   isDuplicate: boolean,
   context: RequestContext,
-  broker: Pick<BrokerContext, 'authorizer' | 'config' | 'listenerType'>,
+  broker: Pick<BrokerContext, 'authorizer' | 'config' | 'image' | 'listenerType'>,
   { alterLoggers, mayBeNull }: Alteration<R>,
 ): KafkaError | null | undefined {
   const { config, listenerType } = broker;
@@ -197,6 +199,14 @@ function preprocess<R extends Resource>(
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     const changesMirror = configs.some(({ name }) => isMirrorKey(name));
     if ((reassigns || changesMirror) && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
+    if (resourceType === ConfigResourceType.TOPIC) {
+      const current = broker.image().configs(resourceType, resourceName);
+      const changed = configs.find(
+        ({ name, value }) => isPortableConfig(name) && value !== (current.get(name) ?? null),
+      );
+      const conflict = changed && mirrorConflict(broker.image(), context.brokerClaim, resourceName, changed.name);
+      if (conflict) throw conflict;
+    }
     if (listenerType === 'broker' && resourceType === ConfigResourceType.BROKER) {
       if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
       for (const each of configs) checkIsList(each);

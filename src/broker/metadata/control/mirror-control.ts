@@ -51,3 +51,22 @@ export function fenceMirrorCoordinator(
   if (nodeId === adminBrokerOf({ brokers: image.brokers, controllerId }) && purpose === token) return;
   throw new KafkaError('NOT_COORDINATOR', `broker ${nodeId} is not the current coordinator of mirror ${mirror}`);
 }
+
+/**
+ * The error for a change to something that a running mirror keeps equal to its source, or null if no mirror does.
+ * @param what a config key, or the partition count
+ */
+export function mirrorConflict(
+  image: MetadataImage,
+  sender: BrokerClaim | null,
+  topic: string,
+  what: string,
+): KafkaError | null {
+  const mirror = image.configs(ConfigResourceType.TOPIC, topic).get(MIRROR_TOPIC_KEYS.name);
+  if (mirror === undefined || sender?.isMirror === true) return null;
+  if (!image.configs(ConfigResourceType.BROKER, '').has(mirrorKey(mirror, 'definition'))) return null;
+  return new KafkaError(
+    'POLICY_VIOLATION',
+    `mirror ${mirror} copies ${what} of ${topic}. Change it in the source, or here after \`samsa mirror promote ${mirror}\``,
+  );
+}
