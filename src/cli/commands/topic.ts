@@ -14,6 +14,7 @@ import {
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
 import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
+import { withRetriesDeleted } from '../../client/groups/groups.ts';
 import { leadersBytes, sumOf } from '../../client/resources/log-dirs.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { count } from '../../common/collections/wording.ts';
@@ -215,9 +216,9 @@ export async function deleteTopics(
   const action = `the deletion of ${names.join(', ')}`;
   if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
-  const responses = dryRun
-    ? (await cluster.metadata(names)).topics
-    : (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
+  const deletion = async () =>
+    (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
+  const responses = dryRun ? (await cluster.metadata(names)).topics : await withRetriesDeleted(cluster, deletion);
   const outcomes = responses.map((response) => {
     const isMissing = response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     const error = isMissing && flags.ifExists === true ? null : topicErrorOf(response);

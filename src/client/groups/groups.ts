@@ -1,7 +1,8 @@
 /** Lists and describes groups of all types, including their members and lag. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { LIST_GROUPS } from '../../../protocol/schema/16-list-groups.ts';
 import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -13,8 +14,8 @@ import { throwIfFailed } from '../errors.ts';
 import { type Listing, listCompletely } from '../resources/coordinator-listing.ts';
 import { totalOf } from '../resources/log-dirs.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
-import { deleteRetryTopic } from '../share/retry-topic.ts';
-import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
+import { deleteRetryTopic, retryTopicOf } from '../share/retry-topic.ts';
+import { consumedTopics, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
 import { DESCRIBED_TYPES, type Description, describeGroups, type Member } from './descriptions.ts';
 
@@ -100,6 +101,35 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   if (!mayBeQueue) return;
   await removeQueueSettings(cluster, groupId);
   await deleteRetryTopic(cluster, groupId);
+}
+
+/**
+ * Runs a deletion of topics, and then deletes the retries of each queue that has no other topic. They would otherwise
+ * run in a new queue of the same name.
+ */
+export async function withRetriesDeleted<Result extends { readonly name: string | null; readonly errorCode: number }>(
+  cluster: Cluster,
+  deletion: () => Promise<Result[]>,
+): Promise<Result[]> {
+  const queues = await queuesWithRetries(cluster);
+  const results = await deletion();
+  const deleted = new Set(results.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.NONE ? [name] : [])));
+  for (const [queue, topics] of queues)
+    if (topics.length > 0 && topics.every((topic) => deleted.has(topic))) await deleteRetryTopic(cluster, queue);
+  return results;
+}
+
+/** The topics of each queue that has a retry topic. A failed coordinator must not prevent freeing disk space. */
+async function queuesWithRetries(cluster: Cluster): Promise<Map<string, string[]>> {
+  const retryTopics = (await cluster.metadata(null)).topics.filter(({ name }) => name?.startsWith(RETRY_TOPIC_PREFIX));
+  const queues = new Map<string, string[]>();
+  for (const { groupId } of retryTopics.length === 0 ? [] : await listGroupsForDisplay(cluster)) {
+    const retryTopic = retryTopicOf(groupId);
+    if (!retryTopics.some(({ name }) => name === retryTopic)) continue;
+    const topics = (await consumedTopics(cluster, groupId).catch(() => [])).filter((topic) => topic !== retryTopic);
+    queues.set(groupId, topics);
+  }
+  return queues;
 }
 
 /**

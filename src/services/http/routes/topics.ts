@@ -11,6 +11,7 @@ import { topicTiers } from '../../../admin/tiers.ts';
 import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
+import { withRetriesDeleted } from '../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { describeConfigs } from '../../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
@@ -99,7 +100,8 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request, reply) => {
       const { name } = request.params;
       context.systemTopics.refuse(name, 'deleting it');
-      const [deleted] = await context.clientOf(request).deleteTopics([name]);
+      const client = context.clientOf(request);
+      const [deleted] = await withRetriesDeleted(client.cluster, () => client.deleteTopics([name]));
       throwIfFailed(deleted!, `Deleting ${name}`);
       reply.status(204);
     },

@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { CREATE_PARTITIONS } from '../../../../../protocol/schema/37-create-partitions.ts';
 import type { TopicMetadata } from '../../../../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../../../../client/errors.ts';
+import { withRetriesDeleted } from '../../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -81,7 +82,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   app.delete<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request, reply) => {
     const { client } = await Scope.of(context, request);
     context.systemTopics.refuse(request.params.topic, 'deleting it');
-    const [deleted] = await client.deleteTopics([request.params.topic]);
+    const [deleted] = await withRetriesDeleted(client.cluster, () => client.deleteTopics([request.params.topic]));
     const error = errorOf(deleted!, `Deleting ${request.params.topic}`);
     if (error !== null) throw error;
     reply.status(204);
