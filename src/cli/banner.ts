@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { styleText } from 'node:util';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import { runnable } from '../common/collections/advice.ts';
 
 /**
  * The log level used in a terminal. It is only a default, so `--set samsa.log.level=info` restores the INFO log lines.
@@ -54,16 +55,13 @@ function rowsOf({ config, addresses, httpUrl, joinAddress, env }: Started): [lab
       ['Data', data],
     ];
   }
-  // If the command was started through npm, `samsa` is probably not on the user's PATH, so suggest npx.
-  const samsa = env.npm_command === undefined ? 'samsa' : 'npx samsa-kafka';
-  const isDefault = addresses[0] === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
   const hasConsole = httpUrl === undefined || config.httpConsole !== 'off';
   const rows: [string, string | undefined][] = [
     ['Kafka', addresses.join()],
     [hasConsole ? 'Console' : 'HTTP API', httpUrl ?? 'off (enable it with --http-port PORT)'],
     ['Data', data],
     ['Join with', joinAddress && `--join ${joinAddress}`],
-    ['Try', `${samsa} topic create orders${isDefault ? '' : ` -b ${addresses[0]}`}`],
+    ['Try', runnable('samsa topic create orders', { env, address: addresses[0] })],
   ];
   return rows.flatMap(([label, value]) => (value === undefined ? [] : [[label, value]]));
 }

@@ -7,12 +7,14 @@ import {
   type TracedRequest,
   type TraceFilter,
 } from '../../protocol/samsa/diagnostics.ts';
+import type { Found } from '../broker/diagnostics/detectors/detector.ts';
 import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
 import { throwIfFailed } from '../client/errors.ts';
+import { findGroup, withRetriesDeleted } from '../client/groups/groups.ts';
 import type { Message } from '../client/messages.ts';
 import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { ProduceOptions } from '../client/produce/producer.ts';
@@ -20,14 +22,15 @@ import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/conne
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
-import { nextTurn, waitAtMost } from '../common/async/sleep.ts';
+import { nextTurn, sleep, waitAtMost } from '../common/async/sleep.ts';
+import { withRunnableCommands } from '../common/collections/advice.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
-import { appendLines, checkCodes, hintsFrom, listFindings } from './findings.ts';
+import { appendLines, checkCodes, FINAL_CODES, hintsFrom, listFindings, withMalformedRecord } from './findings.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { Signal } from './signal.ts';
@@ -49,6 +52,10 @@ const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
 const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
 /** Guards a failed wait against a broker that is killed while it looks for findings. */
 const EXPLAIN_TIMEOUT_MS = 5_000;
+/** Longer than a record or a transaction marker that is already on its way takes to arrive. */
+const IN_FLIGHT_MS = 500;
+/** How many records on each side of a stuck consumer are compared. */
+const NEIGHBOURS = 20;
 const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
@@ -99,6 +106,7 @@ export abstract class EmbeddedClient {
    */
   waitTimeoutMs: number = WAIT_TIMEOUT_MS;
   abstract readonly faults: FaultInjector;
+  abstract readonly addresses: string[];
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
@@ -339,18 +347,49 @@ export abstract class EmbeddedClient {
     rejectUnknown('findings', options, ['cleared']);
     this.openLink();
     const current = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.findings()));
-    return options.cleared === true ? this.diagnostics.findings.all() : mergeFindings(current.flat());
+    return this.#runnable(options.cleared === true ? this.diagnostics.findings.all() : mergeFindings(current.flat()));
   }
 
-  /** Rejects if there has been a warning since the last reset, unless its code is in `ignore`. Notes never count. */
-  async assertNoFindings(options: { readonly ignore?: readonly FindingCode[] } = {}): Promise<void> {
-    rejectUnknown('assertNoFindings', options, ['ignore']);
-    const { ignore = [] } = options;
+  /**
+   * Call this at the end of a test. Rejects if there has been a warning since the last reset, or if a consumer is still
+   * without its records because of a misspelled topic, a start at the latest offset, a poison pill or an abandoned
+   * transaction. With `strict`, notes count too. The codes in `ignore` never count.
+   */
+  async assertNoFindings(
+    options: { readonly ignore?: readonly FindingCode[]; readonly strict?: boolean } = {},
+  ): Promise<void> {
+    rejectUnknown('assertNoFindings', options, ['ignore', 'strict']);
+    const { ignore = [], strict = false } = options;
     checkCodes(ignore);
-    const all = await this.findings({ cleared: true });
-    const warnings = all.filter(({ status, code }) => status === 'warning' && !ignore.includes(code));
-    if (warnings.length > 0)
-      throw new Error(['the broker has found mistakes in the application', ...listFindings(warnings, 20)].join('\n'));
+    const counts = ({ status, code }: Found): boolean => (strict || status === 'warning') && !ignore.includes(code);
+    const unresolved = async () =>
+      (await this.#suspicions()).filter((each) => FINAL_CODES.has(each.code) && counts(each));
+    const recorded = (await this.findings({ cleared: true })).filter(counts);
+    const final = (await unresolved()).length === 0 ? [] : await sleep(this.wallClock, IN_FLIGHT_MS).then(unresolved);
+    const mistakes = mergeFindings([...final, ...recorded]);
+    if (mistakes.length > 0)
+      throw new Error(['the broker has found mistakes in the application', ...listFindings(mistakes, 20)].join('\n'));
+  }
+
+  async #suspicions(): Promise<Found[]> {
+    const found = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.suspicions()));
+    // If the group or its records have been deleted, a finding stands as it is.
+    const examined = found.flat().map((finding) => this.#withRecords(finding).catch(() => finding));
+    return this.#runnable(mergeFindings(await Promise.all(examined)));
+  }
+
+  async #withRecords(finding: Found): Promise<Found> {
+    const { code, groupId, topic, partition, offset } = finding;
+    if (code !== 'stalled-consumer' && code !== 'poison-pill') return finding;
+    // A member may have handled a malformed record, and be about to commit it.
+    if ((await findGroup(this.openLink().cluster, groupId!)).members.length > 0) return finding;
+    const around = { partition: partition!, offset: Math.max(0, offset! - NEIGHBOURS), maxMessages: 2 * NEIGHBOURS };
+    return withMalformedRecord(finding, await this.consume(topic!, around));
+  }
+
+  #runnable<F extends Found>(findings: readonly F[]): F[] {
+    const invocation = { env: process.env, address: this.addresses[0] };
+    return findings.map((each) => ({ ...each, advice: withRunnableCommands(each.advice, invocation) }));
   }
 
   /** The clients that are connected, or were within the last minute. */
@@ -366,8 +405,8 @@ export abstract class EmbeddedClient {
 
   /** Adds the findings to the error of a wait that has timed out. */
   async #explain(failure: unknown): Promise<void> {
-    const explaining = Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.suspicions())).then(
-      (found) => appendLines(failure, listFindings(mergeFindings(found.flat()))),
+    const explaining = this.#suspicions().then(
+      (found) => appendLines(failure, listFindings(found)),
       // The wait's own error matters more.
       () => {},
     );
@@ -384,7 +423,8 @@ export abstract class EmbeddedClient {
   /** Deletes a topic. Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
   async deleteTopic(name: string): Promise<void> {
     this.#systemTopics.refuse(name, 'deleting it');
-    const [deleted] = await this.openLink().deleteTopics([name]);
+    const link = this.openLink();
+    const [deleted] = await withRetriesDeleted(link.cluster, () => link.deleteTopics([name]));
     throwIfFailed(deleted!, `DeleteTopics for ${name}`);
   }
 

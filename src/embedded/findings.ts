@@ -5,10 +5,19 @@ import {
   FINDING_CODES,
   type FindingCode,
 } from '../../protocol/samsa/diagnostics.ts';
+import type { Found } from '../broker/diagnostics/detectors/detector.ts';
+import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
+import { parseRecordJson } from '../common/collections/untrusted-json.ts';
 
 /** A failed wait lists this many. */
 const MAX_LISTED = 5;
+
+/** The findings that count at the end of a test even if they have only just begun (ADR 0230). */
+export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
+  ...['starts-at-latest', 'missing-topic', 'empty-topic', 'open-transaction'],
+  ...['poison-pill', 'stalled-consumer', 'missing-codec'],
+] as const);
 
 type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice'>;
 
@@ -23,6 +32,35 @@ export function checkCodes(codes: readonly FindingCode[]): void {
   for (const code of codes) {
     if (!FINDING_CODES.includes(code))
       throw new TypeError(`there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
+  }
+}
+
+/**
+ * On the wire, a crash looks like a shutdown. A test owns its records, so they may tell the two apart: this makes a
+ * finding a warning if its consumer has stopped in front of a record that is malformed, unlike those around it.
+ */
+export function withMalformedRecord(finding: Found, records: readonly ConsumedMessage[]): Found {
+  const parsed = records.map(({ offset, value }) => ({ offset, value, fields: fieldsOf(value) }));
+  const valid = parsed.flatMap(({ offset, fields }) => (fields && offset !== finding.offset ? [fields] : []));
+  const [next, ...later] = parsed.filter(({ offset }) => offset >= finding.offset!);
+  if (next === undefined) return finding;
+  const isJson =
+    2 * parsed.filter(({ fields }) => fields).length >= parsed.length || String(next.value).startsWith('{');
+  const invalid = [next, ...later.filter(({ value }) => value !== null)].find(({ fields }) => fields === undefined);
+  const lacking = valid[1]?.find((field) => !next.fields?.includes(field) && valid.every((all) => all.includes(field)));
+  if (!isJson || (invalid ?? lacking) === undefined) return finding;
+  const fault = invalid
+    ? `${invalid.offset} is not valid JSON`
+    : `${next.offset} lacks a field that its neighbours have`;
+  return { ...finding, status: 'warning', text: `${finding.text} The record at offset ${fault}.` };
+}
+
+function fieldsOf(value: Buffer | null): string[] | undefined {
+  try {
+    const json = parseRecordJson(value?.toString() ?? '');
+    return typeof json === 'object' && json !== null && !Array.isArray(json) ? Object.keys(json) : [];
+  } catch {
+    return undefined;
   }
 }
 

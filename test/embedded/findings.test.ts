@@ -1,12 +1,17 @@
 /** Findings, clients and traces through the embedded API, the CLI and HTTP, with kafkajs as the application. */
 import kafkajs, { type ConsumerConfig, type EachMessageHandler } from 'kafkajs';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { decompress } from '../../protocol/records/compression.ts';
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
+import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
+import { SASL_HANDSHAKE } from '../../protocol/schema/17-sasl-handshake.ts';
+import { SASL_AUTHENTICATE } from '../../protocol/schema/36-sasl-authenticate.ts';
 import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
 import { cli } from '../cli/commands/support.ts';
 import { callOn } from '../services/http/support.ts';
 import { eventually } from '../support/eventually.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 type Target = EmbeddedBroker | EmbeddedCluster;
 
@@ -47,6 +52,16 @@ const crashOnBad: EachMessageHandler = async ({ message }) => {
   if (String(message.value) === 'bad') throw new Error('cannot parse');
 };
 
+const untilLeft = (target: Target) => expect.poll(() => target.trace({ api: 'LeaveGroup' })).not.toEqual([]);
+
+/** Runs the command in a finding's advice as it is printed, and returns its output. */
+async function follow(advice: string, command: string): Promise<string> {
+  const [line = ''] = new RegExp(`(?<=samsa(-kafka)? )${command} .*?(?=\\. |$)`, 'm').exec(advice) ?? [];
+  const { code, stdout, stderr } = await cli(0, line.split(' '));
+  expect(code, `${advice}\n${stderr}`).toBe(0);
+  return stdout;
+}
+
 describe('a failed wait', () => {
   test('says that no client has connected', async () => {
     await using broker = await startBroker();
@@ -70,11 +85,13 @@ describe('a failed wait', () => {
     await broker.produce('orders', values('a', 'b', 'c'));
     await using _consumer = await consume(broker, { fromBeginning: false });
     expect(await failedWait(broker)).toMatch(
-      /note \(starts-at-latest\): billing \(kafkajs\) has skipped the 3 records already in orders.*fromBeginning: true/,
+      /warning \(starts-at-latest\): billing \(kafkajs\) has skipped the 3 records already in orders.*fromBeginning: true/,
     );
-    await broker.assertNoFindings();
+    await expect(broker.assertNoFindings()).rejects.toThrow('starts-at-latest');
     await broker.produce('orders', values('d'));
     await eventually(async () => expect(await broker.findings()).toEqual([]));
+    await broker.assertNoFindings();
+    await expect(broker.assertNoFindings({ strict: true })).rejects.toThrow('note (starts-at-latest)');
   });
 
   test('names the record on which a consumer has crashed', async () => {
@@ -142,6 +159,139 @@ test('assertNoFindings rejects for a rejected record until the next reset', asyn
   expect(broker.trace({ api: 'Produce' })).toEqual([]);
 });
 
+describe('assertNoFindings', () => {
+  test.each([
+    ['empty-topic', { topic: 'odrers' }],
+    ['starts-at-latest', { fromBeginning: false }],
+  ] as const)('rejects for %s after the consumer has stopped, until it is corrected', async (code, mistake) => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a'));
+    await (await consume(broker, { ...mistake, ...RETRY_QUICKLY }))[Symbol.asyncDispose]();
+    await expect(broker.assertNoFindings()).rejects.toThrow(`warning (${code})`);
+    await broker.assertNoFindings({ ignore: [code], strict: true });
+    await using _corrected = await consume(broker, RETRY_QUICKLY);
+    await broker.waitForConsumerGroup('invoices', POLL_TIMEOUT_MS);
+    await broker.assertNoFindings();
+  });
+
+  test('rejects for a consumer that has given up after its retries', async () => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a', 'bad', 'c'));
+    const retry = { ...RETRY_QUICKLY.retry, retries: 2, restartOnFailure: async () => false };
+    await using _consumer = await consume(broker, { ...RETRY_QUICKLY, retry }, crashOnBad);
+    await untilLeft(broker);
+    await expect(broker.assertNoFindings()).rejects.toThrow('offset 1 of orders-0');
+  });
+
+  test('accepts similar topics that each have a consumer', async () => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a'));
+    await using _first = await consume(broker, { ...RETRY_QUICKLY, topic: 'order', groupId: 'commands' });
+    await using _second = await consume(broker, RETRY_QUICKLY);
+    await broker.assertNoFindings();
+  });
+
+  test('accepts a consumer that is shut down with a backlog, unless it is strict', async () => {
+    await using broker = await startBroker();
+    await using consumer = await consume(broker, RETRY_QUICKLY, async () => void consumer[Symbol.asyncDispose]());
+    await broker.produce('orders', values('{"id":1}', '{"id":2}', '{"id":3}'));
+    await untilLeft(broker);
+    await broker.assertNoFindings();
+    await expect(broker.assertNoFindings({ strict: true })).rejects.toThrow('note (stalled-consumer)');
+  });
+});
+
+test('the commands in a finding show a poison pill and skip only that record', async () => {
+  await using broker = await startBroker({ topics: { orders: 2 } });
+  const produce = (partition: number, ...texts: string[]) =>
+    broker.produce(
+      'orders',
+      texts.map((value) => ({ partition, value })),
+    );
+  const ids: number[] = [];
+  const handle: EachMessageHandler = async ({ message }) => void ids.push(JSON.parse(String(message.value)).id);
+  await produce(1, '{"id":1}', 'oops', '{"id":2}');
+  await using _crashed = await consume(broker, RETRY_QUICKLY, handle);
+  await untilLeft(broker);
+  await produce(0, '{"id":3}', '{"id":4}');
+  const message = await broker.assertNoFindings().then(String, String);
+  expect(message).toContain('offset 1 is not valid JSON');
+  expect(await follow(message, 'consume')).toBe('oops\n');
+  await follow(message, 'group reset');
+  await using _restarted = await consume(broker, RETRY_QUICKLY, handle);
+  await broker.waitForConsumerGroup('invoices', POLL_TIMEOUT_MS);
+  expect(ids.sort()).toEqual([1, 2, 3, 4]);
+  await broker.assertNoFindings();
+});
+
+test('kafkajs without a codec is not blamed on its handler', async () => {
+  await using broker = await startBroker({ topics: { orders: { configs: { 'compression.type': 'snappy' } } } });
+  await broker.produce('orders', values('1', 'not JSON'));
+  await using _crashed = await consume(broker, RETRY_QUICKLY);
+  await untilLeft(broker);
+  expect(await failedWait(broker)).toMatch(/missing-codec.*snappy.*CompressionCodecs/);
+  expect(await failedWait(broker)).not.toContain('handler');
+
+  const codec = { decompress: async (bytes: Buffer) => decompress('snappy', bytes) };
+  using _registered = vi.spyOn(kafkajs.CompressionCodecs, kafkajs.CompressionTypes.Snappy).mockReturnValue(codec);
+  await using _parsing = await consume(broker, RETRY_QUICKLY, async ({ message }) => JSON.parse(String(message.value)));
+  await eventually(async () => expect(await failedWait(broker)).toMatch(/stalled-consumer.*at offset 1 /));
+});
+
+test('timestamps in seconds are a warning, with a command for those who ran npx that saves the records', async () => {
+  vi.stubEnv('npm_command', 'exec');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const lines: string[] = [];
+  const log = (message: unknown) => void lines.push(String(message));
+  await using broker = await startBroker({
+    configs: { 'log.retention.ms': 86_400_000, 'http.listeners': 'http://127.0.0.1:0' },
+    topics: {
+      orders: 1,
+      logs: 1,
+      appended: { configs: { 'message.timestamp.type': 'LogAppendTime' } },
+      compacted: { configs: { 'cleanup.policy': 'compact' } },
+    },
+    logger: { debug: log, log, warn: log, error: log },
+  });
+  const producer = await connectProducer(broker);
+  const messages = [{ key: 'k', value: 'a', timestamp: String(Math.floor(Date.now() / 1000)) }];
+  for (const topic of ['orders', 'appended', 'compacted']) await producer.send({ topic, messages });
+  await producer.send({ topic: 'logs', messages: values('a') });
+  const findings = await broker.findings();
+  expect(findings).toMatchObject([{ code: 'expired-timestamp', status: 'warning', topic: 'orders' }]);
+
+  const command = `config set topic orders retention.ms=-1 -b ${broker.bootstrapServers}`;
+  const doctor = async (env: NodeJS.ProcessEnv) => (await cli(1, ['doctor', broker.bootstrapServers], { env })).stdout;
+  const overHttp = (await callOn(broker.httpUrl, 'GET', '/findings')).body.findings[0].advice;
+  for (const shown of [findings[0]!.advice, lines.join(), overHttp, await doctor({ npm_command: 'exec' })])
+    expect(shown).toContain(`: npx samsa-kafka ${command}`);
+  expect(await doctor({})).toContain(`: samsa ${command}`);
+
+  await follow(findings[0]!.advice, 'config');
+  await broker.clock.advance(2 * 86_400_000);
+  await expect.poll(() => broker.records('logs')).toEqual([]);
+  expect(await broker.records('orders')).toHaveLength(1);
+});
+
+test('a consumer without a group that starts at the end is a note, until it reads from the start', async () => {
+  await using broker = await startBroker();
+  await broker.produce('orders', values('a', 'b'));
+  const reader = await RawClient.connect(broker.port);
+  onTestFinished(() => reader.close());
+  const fetchFrom = (fetchOffset: number) =>
+    reader.request(FETCH, 12, {
+      topics: [{ topic: 'orders', partitions: [{ fetchOffset, partitionMaxBytes: 1000 }] }],
+    });
+  await reader.request(LIST_OFFSETS, 7, {
+    replicaId: -1,
+    topics: [{ name: 'orders', partitions: [{ timestamp: -1n }] }],
+  });
+  await fetchFrom(2);
+  expect(await failedWait(broker)).toMatch(/note \(starts-at-latest\): raw has skipped the 2 records.*earliest/);
+  await fetchFrom(0);
+  await broker.assertNoFindings({ strict: true });
+});
+
 test('an injected error is no mistake of the application', async () => {
   await using broker = await startBroker({ topics: { orders: 1 } });
   const producer = await connectProducer(broker);
@@ -198,7 +348,7 @@ test('a poison pill appears in the log once, and in doctor, group describe, HTTP
   const pill = { code: 'poison-pill', status: 'warning', groupId: 'invoices', topic: 'orders', offset: 2, text };
   await eventually(async () => expect(await broker.findings()).toMatchObject([pill]));
   await broker.findings();
-  expect(lines.filter((line) => /This record.*samsa consume orders -p 0 -o 2 -c 1/.test(line))).toHaveLength(1);
+  expect(lines.filter((line) => /This record.*samsa\S* consume orders -p 0 -o 2 -c 1/.test(line))).toHaveLength(1);
 
   expect(JSON.parse((await cli(broker.port, ['doctor', '--json'])).stdout)).toContainEqual(
     expect.objectContaining(pill),
@@ -262,4 +412,26 @@ test("in a cluster, the coordinator learns what a group reads from the partition
   );
   expect(cluster.clients()).toMatchObject([{ clientId: 'billing', library: 'kafkajs', consumes: ['orders'] }]);
   expect(new Set(cluster.trace({ api: 'Fetch' }).map(({ nodeId }) => nodeId))).toEqual(new Set([1, 2, 3]));
+});
+
+test.each([
+  ['its own nonce twice, as old librdkafka does', 'abc', /librdkafka before 2\.6\.1.* Upgrade/],
+  ['a wrong proof', '', /The password is incorrect\. Check the user name/],
+])('a SCRAM client that sends %s gets the true cause', async (_, prefix, cause) => {
+  await using broker = await startBroker({
+    configs: {
+      listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+      'inter.broker.listener.name': 'SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+      'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
+    },
+    init: { users: [{ name: 'ada', password: 'secret' }] },
+  });
+  const client = await RawClient.connect(broker.port);
+  onTestFinished(() => client.close());
+  const send = (text: string) => client.request(SASL_AUTHENTICATE, 1, { authBytes: Buffer.from(text) });
+  await client.request(SASL_HANDSHAKE, 1, { mechanism: 'SCRAM-SHA-256' });
+  const [, nonce] = /^r=([^,]+)/.exec(String((await send('n,,n=ada,r=abc')).authBytes))!;
+  await send(`c=biws,r=${prefix}${nonce},p=AAAA`);
+  await expect(broker.assertNoFindings()).rejects.toThrow(cause);
 });

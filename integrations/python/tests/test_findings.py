@@ -61,6 +61,23 @@ def test_a_wait_names_the_config_that_made_a_group_skip_records(samsa, start, co
     consumer.close()
     assert config in str(raised.value)
     assert "fromBeginning" not in str(raised.value)
+    with pytest.raises(AssertionError, match="starts-at-latest"):
+        samsa.assert_no_findings()
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_only_the_strict_assertion_fails_for_a_consumer_without_a_group_at_the_end(samsa):
+    samsa.produce("orders", "tea")
+    consumer = kafka.KafkaConsumer("orders", bootstrap_servers=samsa.bootstrap_servers)
+    while not samsa.trace(api="Fetch", topic="orders"):
+        consumer.poll(50)
+    samsa.assert_no_findings()
+    with pytest.raises(AssertionError, match=r"without a group.*auto_offset_reset='earliest'"):
+        samsa.assert_no_findings(strict=True)
+    consumer.close()
+    corrected = kafka.KafkaConsumer("orders", bootstrap_servers=samsa.bootstrap_servers, auto_offset_reset="earliest")
+    assert next(corrected).value == b"tea"
+    corrected.close()
 
 
 def test_a_rejected_record_is_a_finding_and_is_in_the_trace(samsa):

@@ -49,6 +49,7 @@ export const READ_EVIDENCE = samsaApi({
         offers: array('0+', { endOffset: int64('0+'), atMs: float64('0+') }),
         rewind: struct('0+', rewind, NULLABLE),
         outOfRange: struct('0+', outOfRange, NULLABLE),
+        compressed: struct('0+', { codec: string('0+'), offset: int64('0+') }, NULLABLE),
         closedMs: float64('0+'),
       }),
     }),
@@ -62,5 +63,6 @@ export const READ_EVIDENCE = samsaApi({
       atMs: float64('0+'),
     }),
     clientIds: array('0+', 'string'),
+    groupClientIds: array('0+', 'string'),
   },
 });

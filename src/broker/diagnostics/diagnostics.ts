@@ -21,6 +21,8 @@ import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
+import { withRunnableCommands } from '../../common/collections/advice.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import type { Connection } from '../../common/net/connection.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -200,21 +202,29 @@ export class Diagnostics implements RequestObserver {
     const resets = this.#resets;
     const found = await this.#detect(false);
     if (resets !== this.#resets || this.#isClosed) return [];
-    const findings = this.#log.record(found, clock.now(), ({ status, code, text, advice }) => {
-      if (this.#isWatching) this.#logger[status === 'warning' ? 'warn' : 'info']({ code }, `${text} ${advice}`);
-    });
+    const findings = this.#log.record(found, clock.now(), (finding) => this.#announce(finding));
     this.#latest = { findings, atMs: clock.monotonic() };
     return findings;
   }
 
-  /** Like `findings`, but includes states that have only just begun. For a test whose wait has already failed. */
+  #announce({ status, code, text, advice }: Found): void {
+    if (!this.#isWatching) return;
+    const [endpoint] = this.#ports.image().brokers.get(this.#ports.config.nodeId)?.endpoints ?? [];
+    const invocation = { env: process.env, address: endpoint && hostAndPort(endpoint.host, endpoint.port) };
+    this.#logger[status === 'warning' ? 'warn' : 'info'](
+      { code },
+      `${text} ${withRunnableCommands(advice, invocation)}`,
+    );
+  }
+
+  /** Like `findings`, but for a test that has ended, or whose wait has failed. See `Evidence.isFinal`. */
   suspicions(): Promise<Found[]> {
     return this.#detect(true);
   }
 
-  async #detect(isUrgent: boolean): Promise<Found[]> {
+  async #detect(isFinal: boolean): Promise<Found[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
-    return detect(await this.#gatherer.gather(isUrgent));
+    return detect(await this.#gatherer.gather(isFinal));
   }
 
   async #recent(maxAgeMs: number): Promise<readonly ApplicationFinding[]> {

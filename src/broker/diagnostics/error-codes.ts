@@ -1,6 +1,7 @@
 /** What the errors in responses say about an application. */
 import { type ErrorName, isRetriable } from '../../../protocol/errors.ts';
 import { shellCommand } from '../../common/collections/wording.ts';
+import { REPEATED_NONCE } from '../security/sasl/scram-server.ts';
 import type { Failure } from './evidence.ts';
 import type { Terms } from './libraries.ts';
 
@@ -113,8 +114,10 @@ const EXPLANATIONS: Readonly<Partial<Record<ErrorName, Explanation>>> = {
     isMistakeIn: ANY_API,
   },
   SASL_AUTHENTICATION_FAILED: {
-    cause: 'Its credentials are wrong or have expired',
-    fix: () => 'Check the user name, the password or token, and the mechanism.',
+    fix: (_, { message }) =>
+      message === REPEATED_NONCE
+        ? 'Upgrade librdkafka, or use another mechanism, such as PLAIN over TLS. Apache Kafka 4 rejects this nonce too.'
+        : 'Check the user name, the password or token, and the mechanism.',
     isMistakeIn: ANY_API,
   },
   TOPIC_AUTHORIZATION_FAILED: DENIED,

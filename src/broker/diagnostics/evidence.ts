@@ -39,7 +39,14 @@ export interface Read {
     readonly wasReading: boolean;
     readonly atMs: number;
   } | null;
+  /** The first batch that kafkajs cannot decompress without a plugin. Null for clients that are not kafkajs. */
+  compressed: { readonly codec: string; readonly offset: number } | null;
   closedMs: number | null;
+}
+
+export interface TopicReader {
+  readonly client: Sender;
+  readonly topic: string;
 }
 
 /** The transaction that holds back a partition's last stable offset. */
@@ -159,6 +166,7 @@ export type Incident = { readonly client: Sender; readonly atMs: number } & (
   | { readonly kind: 'short-lived'; readonly topic: string; readonly closedMs: readonly number[] }
   /** `schemaId` is null for a value without one. */
   | ({ readonly kind: 'value'; readonly offset: number; readonly schemaId: number | null } & TopicPartition)
+  | { readonly kind: 'expired'; readonly topic: string; readonly timestamp: number; readonly retentionMs: number }
   | { readonly kind: 'listener'; readonly listener: string; readonly mismatch: Mismatch }
 );
 
@@ -228,12 +236,16 @@ export interface BlockedQueue extends TopicPartition {
 
 export interface Evidence {
   readonly nowMs: number;
-  /** How long a state must have lasted to be reported. It is 0 for a test whose wait has already failed. */
+  /** Whether a test has ended or given up, so that what has not happened yet never will (ADR 0230). */
+  readonly isFinal: boolean;
+  /** How long a state must have lasted to be reported. It is 0 if `isFinal`. */
   readonly settleMs: number;
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupView[];
   /** The partitions that this broker leads and that have an open transaction, or a reader that deletion has overtaken. */
   readonly troubled: readonly PartitionView[];
+  /** The clients outside any group that began a topic at its end, with the partitions of that topic. */
+  readonly tailing: readonly (TopicReader & { readonly logs: readonly PartitionView[] })[];
   readonly queues: readonly BlockedQueue[];
   readonly failures: readonly Failure[];
   readonly incidents: readonly Incident[];

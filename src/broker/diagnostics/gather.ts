@@ -42,10 +42,9 @@ export class Gatherer {
     this.#collectors = collectors;
   }
 
-  /** @param isUrgent whether to report states that have not lasted yet */
-  async gather(isUrgent: boolean): Promise<Evidence> {
+  async gather(isFinal: boolean): Promise<Evidence> {
     const { clock, image } = this.#ports;
-    const { clients, failures, incidents: recorded, lookups, members, samples, schemas } = this.#collectors;
+    const { clients, failures, incidents: recorded, lookups, members, reads, samples, schemas } = this.#collectors;
     // Take the time first. On a busy broker, a state would otherwise seem to have lasted until after it was read.
     const nowMs = clock.monotonic();
     const described = await this.#describeGroups();
@@ -58,9 +57,21 @@ export class Gatherer {
       .flatMap((group) => group.members.flatMap(({ partitions }) => partitions))
       .map(({ topic }) => topic);
     const bootstraps = lookups.bootstraps(clients.all(clock.monotonic()));
-    const clientIds = bootstraps.map(({ client }) => client.clientId);
+    const inGroups = members.clientIds();
+    const tailing = reads.tailing().filter(({ client }) => !inGroups.has(client.clientId));
+    tailing.splice(MAX_TROUBLED);
+    const clientIds = [...bootstraps, ...tailing].map(({ client }) => client.clientId);
     const first = await this.#fromLeaders(
-      [...new Set([...subscribed, ...assigned, ...started, ...sampled, ...committed])],
+      [
+        ...new Set([
+          ...subscribed,
+          ...assigned,
+          ...started,
+          ...sampled,
+          ...committed,
+          ...tailing.map(({ topic }) => topic),
+        ]),
+      ],
       clientIds,
     );
     const logs = new Map(first.partitions.map((log) => [partitionName(log), log]));
@@ -74,7 +85,7 @@ export class Gatherer {
     };
 
     const missingTopics = lookups.missingTopics(clock.monotonic()).filter(({ topic }) => !partitionCount(topic));
-    const unused = [...subscribed].filter((topic) => !partitionCount(topic) || written(topic) === 0);
+    const unused = [...subscribed, ...started].filter((topic) => !partitionCount(topic) || written(topic) === 0);
     const similar = await this.#findSimilar([...missingTopics.map(({ topic }) => topic), ...unused]);
     const unknown = [...similar.values()].filter((topic) => written(topic) === undefined);
     for (const log of (await this.#fromLeaders(unknown, [])).partitions) logs.set(partitionName(log), log);
@@ -92,7 +103,8 @@ export class Gatherer {
     }
     return {
       nowMs,
-      settleMs: isUrgent ? 0 : SETTLE_MS,
+      isFinal,
+      settleMs: isFinal ? 0 : SETTLE_MS,
       groups: withinReadLimit(
         described.flatMap((group) =>
           offsets.has(group.groupId)
@@ -101,6 +113,9 @@ export class Gatherer {
         ),
       ),
       troubled: this.#troubled(nowMs),
+      tailing: tailing
+        .filter(({ client }) => first.isComplete && !first.inGroups.has(client.clientId))
+        .map((reader) => ({ ...reader, logs: first.partitions.filter(({ topic }) => topic === reader.topic) })),
       queues: this.#blockedQueues(nowMs),
       failures: failures.all(nowMs),
       incidents,
@@ -131,7 +146,8 @@ export class Gatherer {
     }
     const known = new Set(clientIds.length === 0 ? [] : clients.all(nowMs).map(({ sender }) => sender.clientId));
     const keys = samples.keys(nowMs).filter(({ topic }) => wanted.has(topic));
-    return { nowMs, partitions, keys, clientIds: clientIds.filter((clientId) => known.has(clientId)) };
+    const groupClientIds = [...this.#collectors.members.clientIds()].filter((clientId) => clientIds.includes(clientId));
+    return { nowMs, partitions, keys, clientIds: clientIds.filter((clientId) => known.has(clientId)), groupClientIds };
   }
 
   #logOf(partition: Partition, reads: ReadonlyMap<string, Read[]>, nowMs: number): PartitionView {
@@ -198,6 +214,7 @@ export class Gatherer {
       partitions: all.flatMap(({ partitions }) => partitions),
       keys: all.flatMap(({ keys }) => keys),
       elsewhere: new Set(remote.flatMap((each) => each.clientIds)),
+      inGroups: new Set(remote.flatMap((each) => each.groupClientIds)),
       isComplete: !responses.includes(null),
     };
   }

@@ -11,6 +11,8 @@ export interface LeaderEvidence {
   readonly keys: readonly KeySample[];
   /** Those of the requested client IDs that have connected to it. */
   readonly clientIds: readonly string[];
+  /** Those of the requested client IDs that have joined one of its groups. */
+  readonly groupClientIds: readonly string[];
 }
 
 type Response = (typeof READ_EVIDENCE)[1];

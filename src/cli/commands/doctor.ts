@@ -23,7 +23,8 @@ export async function doctor(
   flags: ClientFlags,
   environment: ClientEnvironment,
 ): Promise<number> {
-  const output = new Output(environment.stdout, flags.json === true);
+  const invocation = { env: environment.env, address: addressText ?? flags.bootstrapServer };
+  const output = new Output(environment.stdout, flags.json === true, invocation);
   const findings: (Finding | ApplicationFinding)[] = [];
   try {
     const config = await loadClientConfig(flags, environment.env);

@@ -3,6 +3,7 @@
 import { styleText } from 'node:util';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
+import { type Invocation, withRunnableCommands } from '../../common/collections/advice.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 
@@ -22,6 +23,7 @@ const MARKS = { ok: ['green', '✓'], note: ['cyan', 'i'], warning: ['yellow', '
 export class Output {
   readonly isJson: boolean;
   readonly #stream: OutputStream;
+  readonly #invocation: Invocation;
   readonly #hasColors: boolean;
   /**
    * A placeholder for the ESC character in this class's own colour codes, so that `line` does not escape them. It is
@@ -29,7 +31,8 @@ export class Output {
    */
   readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 
-  constructor(stream: OutputStream, isJson: boolean) {
+  constructor(stream: OutputStream, isJson: boolean, invocation: Invocation = { env: {} }) {
+    this.#invocation = invocation;
     this.#stream = stream;
     this.isJson = isJson;
     this.#hasColors = !isJson && stream.isTTY === true && (stream.hasColors?.() ?? false);
@@ -54,7 +57,9 @@ export class Output {
     const [color, mark] = MARKS[status];
     const indent = 'isConsequence' in finding && finding.isConsequence === true ? '    ' : '';
     this.line(`${indent}${this.style(color, mark)} ${text}${'code' in finding ? ` [${finding.code}]` : ''}`);
-    if (advice !== undefined) this.line(`${indent}  → ${advice}`);
+    // Advice about the cluster also has commands that take no address, such as `samsa start`.
+    const invocation = 'code' in finding ? this.#invocation : { env: this.#invocation.env };
+    if (advice !== undefined) this.line(`${indent}  → ${withRunnableCommands(advice, invocation)}`);
   }
 
   /** Prints a value as JSON. Does nothing outside JSON mode. */

@@ -8,6 +8,7 @@ import { identifyProtocol, isCertificateError } from '../../client/connection/ad
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
 import { isUnknownTopic } from '../../client/errors.ts';
+import { withRunnableCommands } from '../../common/collections/advice.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -64,22 +65,23 @@ export async function withCluster(
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   let cluster: Cluster | undefined;
+  const { env } = environment;
   const clock = new SystemClock();
   const progress = new ProgressBar(environment.stderr, clock);
   // Escape control characters in errors too, since they quote names and messages from the cluster.
   const stderr = {
     write: (text: string) => {
       progress.clear();
-      return environment.stderr.write(printable(text));
+      return environment.stderr.write(printable(withRunnableCommands(text, { env })));
     },
   };
   try {
-    cluster = new Cluster(await loadClientConfig(flags, environment.env), {
+    cluster = new Cluster(await loadClientConfig(flags, env), {
       clock,
       random: systemRandom,
       onTrouble: (failure) => void stderr.write(`samsa: retrying: ${explain(failure).text}\n`),
     });
-    const output = new Output(environment.stdout, flags.json === true);
+    const output = new Output(environment.stdout, flags.json === true, { env, address: flags.bootstrapServer });
     const code = await work({ ...environment, stderr, cluster, output, progress });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {

@@ -208,10 +208,11 @@ function diagnosticsRoutes(target: Target): Route[] {
     route('GET /findings', ['cleared'], async (request) => ({
       findings: await target.findings(request.optional({ cleared: flagIn(request) })),
     })),
-    route('POST /findings/verify', ['ignore'], async (request) => {
+    route('POST /findings/verify', ['ignore', 'strict'], async (request) => {
       // The cast is safe because `assertNoFindings` validates the codes.
       const ignore = (request.values.ignore ?? []) as FindingCode[];
-      await target.assertNoFindings({ ignore }).catch((cause: Error) => {
+      const strict = request.has('strict') && request.boolean('strict');
+      await target.assertNoFindings({ ignore, strict }).catch((cause: Error) => {
         throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
       });
     }),

@@ -16,6 +16,6 @@ export function someOf(names: Iterable<string>, max = 5): string {
  * @example shellCommand`samsa group describe ${'a; b'}`; // samsa group describe 'a; b'
  */
 export function shellCommand(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
-  const quoted = (word: string) => (/^[\w.:@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+  const quoted = (word: string) => (/^[\w.:@/-]+(?<!\.)$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
   return String.raw({ raw: parts }, ...values.map(String).map(quoted));
 }

@@ -38,6 +38,7 @@ const read = (changes: Partial<E.Read> = {}): E.Read => ({
   offers: [],
   rewind: null,
   outOfRange: null,
+  compressed: null,
   closedMs: null,
   ...changes,
 });
@@ -87,9 +88,11 @@ function detected({ group, history, committed = 10, start, log, ...rest }: Chang
   };
   const evidence: E.Evidence = {
     nowMs: NOW,
+    isFinal: false,
     settleMs: 5000,
     groups: [view],
     troubled: [],
+    tailing: [],
     queues: [],
     failures: [],
     incidents: [],
@@ -224,8 +227,30 @@ const queue = (seconds: number): Changes => ({
   queues: [{ groupId: 'emails', ...ORDERS, offset: 7, maxLocks: 2000, waiting: 50, sinceMs: ago(seconds) }],
 });
 
+const FINAL = { isFinal: true, settleMs: 0 };
+const expired = (timestamp: number): Changes => ({
+  incidents: [{ kind: 'expired', client: shop, topic: 'orders', timestamp, retentionMs: 1000, atMs: NOW }],
+});
+/** kafkajs has left after a fetch whose batch at offset 2 is compressed. */
+const snappy = (committed: number): Changes => ({
+  ...gone(committed, 'left', { compressed: { codec: 'snappy', offset: 2 } }),
+  start: { member: membership({ client: { ...billing, family: 'kafkajs' }, end: 'left', endedMs: ago(20) }) },
+});
+
 const MISTAKES: [string, Changes, string][] = [
   ['a new group at the end', { committed: null, log: { reads: [read(atLatest)] } }, 'note starts-at-latest'],
+  ['timestamps in seconds', expired(1_790_000_000), 'warning expired-timestamp'],
+  ['a replay of old events', expired(1_600_000_000_000), 'note expired-timestamp'],
+  ['a crash in front of a snappy batch', snappy(2), 'note missing-codec'],
+  ['a crash within a snappy batch', snappy(3), 'note stalled-consumer'],
+  ['retries until the end of a test', { ...FINAL, committed: 2, log: retrying(4) }, 'warning poison-pill'],
+  ['a shutdown at the end of a test', { ...FINAL, ...gone(2, 'left') }, 'note stalled-consumer'],
+  ['a process that has exited during a test', { ...FINAL, ...gone(2, 'disconnected') }, 'note stalled-consumer'],
+  [
+    'a transaction that a test has abandoned',
+    { ...FINAL, ...withoutGroup(blocked(false, 0, { closedMs: NOW })) },
+    'warning open-transaction',
+  ],
   ['a misspelled topic', { missingTopics: [lookup], similar }, 'warning missing-topic'],
   [
     'a missing topic that librdkafka leaves out of its subscription',

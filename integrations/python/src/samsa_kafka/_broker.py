@@ -315,11 +315,16 @@ class Broker:
         """The application's likely mistakes. With `cleared`, includes findings cleared since the last reset."""
         return [decode(Finding, each) for each in self._call("GET", "findings", cleared=_flag(cleared))["findings"]]
 
-    def assert_no_findings(self, *, ignore: Iterable[str] = ()) -> None:
-        """Raises `SamsaAssertionError` if there was a warning since the last reset, unless `ignore` has its code."""
+    def assert_no_findings(self, *, ignore: Iterable[str] = (), strict: bool = False) -> None:
+        """Raises `SamsaAssertionError` if there was a warning since the last reset, unless `ignore` has its code.
+
+        So does a consumer that is left without its records by a misspelled topic, a start at the latest offset, a
+        poison pill or an abandoned transaction. With `strict`, notes count too.
+        """
         __tracebackhide__ = True
+        codes = [ignore] if isinstance(ignore, str) else list(ignore)
         try:
-            self._call("POST", "findings", "verify", ignore=[ignore] if isinstance(ignore, str) else list(ignore))
+            self._call("POST", "findings", "verify", ignore=codes, strict=strict)
         except SamsaError as failure:
             if failure.error is None:
                 raise

@@ -6,6 +6,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Connection } from '../../../common/net/connection.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';
 import type { ObservedRequest } from '../../dispatch/observation.ts';
+import { isRoutineError } from '../error-codes.ts';
 import { RECENT_MS } from '../evidence.ts';
 import { libraryOf, type Sender } from '../libraries.ts';
 import { MAX_NAME_CHARS, recent, shortened } from './recent.ts';
@@ -86,6 +87,9 @@ export class Client {
   }
 
   failed(api: string, error: ErrorName, timestampMs: number): void {
+    // Samsa's queue workers look up topics and groups that need not exist, such as their retry topic.
+    const isAbsent = error === 'UNKNOWN_TOPIC_OR_PARTITION' || error === 'GROUP_ID_NOT_FOUND';
+    if (this.sender.family === 'samsa' && isAbsent && isRoutineError({ api, error })) return;
     const known = this.errors.find((each) => each.api === api && each.error === error);
     const latest = { api, error, count: (known?.count ?? 0) + 1, timestampMs };
     this.errors = [latest, ...this.errors.filter((each) => each !== known)].slice(0, MAX_ERRORS);

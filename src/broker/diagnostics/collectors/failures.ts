@@ -32,8 +32,9 @@ export class FailureCollector {
     }
   }
 
-  /** A JoinGroup response has no field for a message. */
+  /** A JoinGroup response has no field for a message, and a SASL response has only a generic one. */
   #reasonFor(observed: ObservedRequest, error: Failure['error']): string | null {
+    if (error === 'SASL_AUTHENTICATION_FAILED') return observed.context.session.sasl?.failure ?? null;
     if (!observed.is(JOIN_GROUP)) return null;
     const { sessionTimeoutMs, protocols } = observed.request;
     const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = this.#config;

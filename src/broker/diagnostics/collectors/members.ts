@@ -86,6 +86,12 @@ export class MemberCollector {
     );
   }
 
+  /** The client IDs of current and recent members. */
+  clientIds(): Set<string> {
+    const all = [...this.#groups.values()].flatMap(({ members }) => [...members.values()]);
+    return new Set(all.map(({ client }) => client.clientId));
+  }
+
   start(groupId: string, partition: TopicPartition): Start | undefined {
     return this.#starts.peek(startKey(groupId, partition));
   }

@@ -1,13 +1,15 @@
 /** Follows what each connection fetches. This runs for every Fetch, so it allocates only when something changes. */
 import { IsolationLevel, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { ErrorCode } from '../../../../protocol/errors.ts';
+import { batches } from '../../../../protocol/records/batch.ts';
 import type { FETCH } from '../../../../protocol/schema/01-fetch.ts';
 import type { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
 import { partitionKey } from '../../../../protocol/topic-partition.ts';
+import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ExchangeOf } from '../../dispatch/observation.ts';
 import type { TopicImage } from '../../metadata/image/image.ts';
-import { RECENT_MS, type Read } from '../evidence.ts';
+import { RECENT_MS, type Read, type TopicReader } from '../evidence.ts';
 import { type DiagnosticsPorts, topicOf } from '../ports.ts';
 import type { Link } from './clients.ts';
 import { recent } from './recent.ts';
@@ -67,6 +69,8 @@ export class ReadCollector {
         else if (!records?.length) continue;
         const read = reads?.get(partitionIndex);
         if (read === undefined) continue;
+        // Only some brokers of a cluster can recognize kafkajs.
+        if (records && (read.client.library ?? 'kafkajs') === 'kafkajs') read.compressed ??= firstCompressed(records);
         if (!errorCode) delivered(read, (isReadCommitted ? lastStableOffset : highWatermark) ?? 0, nowMs);
         else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#outOfRange(read, topic!, partitionIndex, nowMs);
       }
@@ -96,6 +100,7 @@ export class ReadCollector {
       offers: [],
       rewind: null,
       outOfRange: null,
+      compressed: null,
       closedMs: null,
     };
     const reads = getOrInsert(this.#open, link, () => new Map());
@@ -159,6 +164,17 @@ export class ReadCollector {
     return found;
   }
 
+  /** The connected clients that began a partition at its end, and have received nothing from it. */
+  tailing(): TopicReader[] {
+    return [...this.#open].flatMap(([{ client }, reads]) =>
+      [...reads].flatMap(([topicId, partitions]) => {
+        const topic = this.#ports.image().topicsById.get(topicId)?.name;
+        const isWaiting = [...partitions.values()].some((read) => read.skipped > 0 && read.firstDeliveryMs === null);
+        return topic !== undefined && isWaiting ? [{ client: client.sender, topic }] : [];
+      }),
+    );
+  }
+
   reset(): void {
     this.#open.clear();
     this.#closed.clear();
@@ -183,6 +199,17 @@ function delivered(read: Read, endOffset: number, atMs: number): void {
   }
   read.deliveredOffset = offset;
   read.firstDeliveryMs ??= atMs;
+}
+
+function firstCompressed(records: Buffer | readonly MessagePart[]): Read['compressed'] {
+  try {
+    for (const part of [records].flat())
+      for (const { compression: codec, baseOffset: offset } of Buffer.isBuffer(part) ? batches(part) : [])
+        if (codec !== 'none' && codec !== 'gzip') return { codec, offset };
+  } catch {
+    // The scrub reports corrupt batches.
+  }
+  return null;
 }
 
 /** Keyed by client rather than connection, because kafkajs fetches on a connection of its own. */

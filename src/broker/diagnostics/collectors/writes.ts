@@ -97,9 +97,9 @@ export class WriteCollector {
         const isFailed = Boolean(result?.errorCode) || outcome === 'closed';
         hasError ||= isFailed;
         if (topic === undefined) continue;
-        if (!isFailed && index === 0) link.client.uses(link.client.produces, topic);
-        if (!isFailed && producer.onlyTopic === null && transactionalId === null && this.#onBatch === undefined)
-          continue;
+        const isFamiliar = producer.onlyTopic === null && link.client.produces.has(topic);
+        if (!isFailed && isFamiliar && transactionalId === null && this.#onBatch === undefined) continue;
+        if (!isFailed) link.client.uses(link.client.produces, topic);
         const { records, index: partitionIndex } = partitionData[index]!;
         const partition = this.#ports.replicas.find(topic, partitionIndex);
         if (partition === undefined || records === null || records.length < BATCH_HEADER_BYTES) continue;
@@ -117,12 +117,26 @@ export class WriteCollector {
             this.#writers.set(batch.producerId, { producer, transactionalId: shortened(transactionalId) });
           this.#heldSince(partition, nowMs);
         }
+        this.#checkAge(batch, partition, link, nowMs);
         this.#onBatch?.(batch, partition, result?.baseOffset ?? -1, link, nowMs);
       }
     }
     const isSteady = !hasError && producer.onlyTopic === null && this.#onBatch === undefined && topicData.length === 1;
     link.steadyTopic = isSteady ? topicData[0]!.name || topicData[0]!.topicId : null;
     return hasError;
+  }
+
+  #checkAge(
+    { maxTimestamp: timestamp }: BatchView,
+    { topicPartition, log }: Partition,
+    link: Link,
+    atMs: number,
+  ): void {
+    const { retentionMs, cleanupPolicy, messageTimestampType } = log.config;
+    if (retentionMs < 0 || timestamp <= 0 || this.#ports.clock.now() - timestamp <= retentionMs + RECENT_MS) return;
+    if (!cleanupPolicy.has('delete') || messageTimestampType !== 'CreateTime') return;
+    const incident = { client: link.client.sender, topic: topicPartition.topic, timestamp, retentionMs, atMs };
+    this.#incidents.add(`${incident.topic} ${applicationOf(incident.client)}`, { kind: 'expired', ...incident });
   }
 
   #timesOf({ magic, maxTimestamp }: BatchView): string {

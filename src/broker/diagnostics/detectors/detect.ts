@@ -3,8 +3,10 @@ import type { Evidence } from '../evidence.ts';
 import { commitPerRecord } from './commit-per-record.ts';
 import { deletedBeforeRead } from './deleted-before-read.ts';
 import type { Detector, Found } from './detector.ts';
+import { expiredTimestamp } from './expired-timestamp.ts';
 import { idleConsumers } from './idle-consumers.ts';
 import { keySplit } from './key-split.ts';
+import { missingCodec } from './missing-codec.ts';
 import { mixedSubscriptions } from './mixed-subscriptions.ts';
 import { neverCommits } from './never-commits.ts';
 import { openTransaction } from './open-transaction.ts';
@@ -26,16 +28,23 @@ import { wrongTopic } from './wrong-topic.ts';
 const DETECTORS: readonly Detector[] = [
   ...[wrongListener, unreachableAddress, wrongTopic, startsAtLatest, mixedSubscriptions, idleConsumers],
   ...[openTransaction, slowHandler, poisonPill, rebalanceLoop, neverCommits, deletedBeforeRead],
-  ...[requestFailed, stalledConsumer, wrongCommit],
+  ...[requestFailed, missingCodec, stalledConsumer, wrongCommit, expiredTimestamp],
   ...[keySplit, producerFenced, recordRejected, schemaIds, producerPerRecord, commitPerRecord],
 ];
 
 /** For each symptom, the findings that explain it if the same group has them. */
 const CAUSES: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
-  'poison-pill': ['slow-handler'],
+  'poison-pill': ['slow-handler', 'missing-codec'],
   'rebalance-loop': ['slow-handler', 'poison-pill'],
   'never-commits': ['slow-handler', 'poison-pill', 'wrong-commit'],
-  'stalled-consumer': ['slow-handler', 'poison-pill', 'rebalance-loop', 'never-commits', 'wrong-commit'],
+  'stalled-consumer': [
+    'missing-codec',
+    'slow-handler',
+    'poison-pill',
+    'rebalance-loop',
+    'never-commits',
+    'wrong-commit',
+  ],
   'idle-consumers': ['mixed-subscriptions'],
 };
 

@@ -71,6 +71,12 @@ export function showRecord({ topic, partition }: TopicPartition, offset: number)
   return shellCommand`samsa consume ${topic} -p ${partition} -o ${offset} -c 1`;
 }
 
+/** The advice for a record that may be a poison pill. Clients fetch ahead, so the user has to confirm that it is. */
+export function showAndSkip(groupId: string, { topic, partition }: TopicPartition, offset: number): string {
+  const skip = shellCommand`samsa group reset ${groupId} --topic ${`${topic}:${partition}`} --to ${offset + 1}`;
+  return `See the record with: ${showRecord({ topic, partition }, offset)}. If it is the cause, stop the group and skip it with: ${skip}`;
+}
+
 /** The most topics that a finding is shown on, apart from those that its text names. A member can invent any number. */
 export const MAX_TOPICS = 20;
 

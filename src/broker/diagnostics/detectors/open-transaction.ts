@@ -31,7 +31,7 @@ function isWaiting({ isReadCommitted, offset, closedMs }: Read, { lastStableOffs
 
 function describe(
   log: PartitionView,
-  { nowMs, settleMs }: Evidence,
+  { nowMs, settleMs, isFinal }: Evidence,
   reader?: { readonly groupId: string | null; readonly client: Sender },
 ): Found[] {
   const { topic, partition, transaction, lastStableOffset: offset, highWatermark } = log;
@@ -48,7 +48,7 @@ function describe(
   return [
     found(reader?.client ?? producer?.client, {
       code: 'open-transaction',
-      status: reader !== undefined && isAbandoned ? 'warning' : 'note',
+      status: isAbandoned && (isFinal || reader !== undefined) ? 'warning' : 'note',
       groupId: reader?.groupId ?? null,
       transactionalId: producer?.transactionalId ?? null,
       topic,

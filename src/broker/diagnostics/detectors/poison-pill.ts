@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Evidence, type GroupPartition, RECENT_MS, type Read, type Start } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, found, showRecord, withMemberReads } from './detector.ts';
+import { type Detector, found, showAndSkip, withMemberReads } from './detector.ts';
 
 /** Applications commonly retry a record three times. */
 const MIN_RETRIES = 4;
@@ -33,7 +33,7 @@ export const poisonPill: Detector = (evidence) =>
         partition: partition.partition,
         offset,
         text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it${start.restarts > 0 ? ', and has restarted in between' : ''}.`,
-        advice: `${isCertain ? 'This' : 'Unless it pauses or waits on purpose, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. See it with: ${showRecord(partition, offset)}`,
+        advice: `${isCertain ? 'This' : 'Unless it pauses or waits on purpose, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. ${showAndSkip(group.groupId, partition, offset)}`,
       });
     }),
   );
@@ -43,7 +43,7 @@ function retried(
   start: Start,
   { topic }: GroupPartition,
   hasOthers: boolean,
-  { nowMs, settleMs }: Evidence,
+  { nowMs, settleMs, isFinal }: Evidence,
 ) {
   const rewinds = reads.flatMap(({ rewind }) => rewind ?? []).sort((a, b) => b.atMs - a.atMs);
   const [latest] = rewinds;
@@ -59,7 +59,9 @@ function retried(
     same.length === 1 &&
     latest.atMs - start.member.progressMs < 1.5 * Math.max(settleMs, latest.intervalMs);
   if (!isCertain && (isWorking || RETRY_TOPIC.test(topic))) return undefined;
-  return { offset: latest.offset, times: retries + same.length, isCertain };
+  // A consumer that has got past the record may be about to commit it.
+  const isRetrying = nowMs - latest.atMs < 2 * latest.intervalMs || reads.at(-1)?.offset === latest.offset;
+  return { offset: latest.offset, times: retries + same.length, isCertain: isCertain || (isFinal && isRetrying) };
 }
 
 function restarted(reads: readonly Read[], start: Start, { log }: GroupPartition, nowMs: number) {

@@ -10,6 +10,7 @@ import {
   isFetching,
   SKEW_MS,
   seconds,
+  showAndSkip,
   showRecord,
 } from './detector.ts';
 
@@ -44,18 +45,20 @@ function stallMs({ settleMs }: Evidence): number {
 }
 
 function stalled({ groupId, members }: GroupView, partition: GroupPartition, evidence: Evidence): Found[] {
-  const { nowMs, settleMs } = evidence;
+  const { nowMs, settleMs, isFinal } = evidence;
   const { start, log, owner, committed } = partition;
   if (start === undefined || log === undefined) return [];
   const { client, joinedMs, progressMs, end, endedMs } = start.member;
   const isMember = owner?.memberId === start.member.memberId;
-  if ((!isMember && members.length > 0) || (end !== null && end !== 'left')) return [];
+  // Outside a test, a consumer that was killed is usually being restarted.
+  const isGone = end === 'left' || (isFinal && end === 'disconnected');
+  if ((!isMember && members.length > 0) || (end !== null && !isGone)) return [];
   const read = log.reads.findLast(
     (each) =>
       isSameClient(each.client, client) &&
       each.fetchedMs >= joinedMs - SKEW_MS &&
       each.firstMs <= (endedMs ?? nowMs) &&
-      (end === 'left' || each.closedMs === null),
+      (isGone || each.closedMs === null),
   );
   if (read === undefined) return [];
   const offset = committed ?? read.firstOffset;
@@ -63,27 +66,26 @@ function stalled({ groupId, members }: GroupView, partition: GroupPartition, evi
   if (offer === undefined || offset < log.logStartOffset) return [];
   // An application that never commits, and one that skips aborted records, go on fetching without a commit.
   const mayHaveRead = committed === null || (log.isTransactional && read.furthestOffset >= offer.endOffset);
-  if (mayHaveRead && (end === 'left' ? hasFetchedOn(read) : isFetching(read, nowMs, stallMs(evidence)))) return [];
+  if (mayHaveRead && (isGone ? hasFetchedOn(read) : isFetching(read, nowMs, stallMs(evidence)))) return [];
   const forMs = nowMs - (endedMs ?? Math.max(progressMs, offer.atMs));
   // kafkajs waits for about ten seconds before it restarts a consumer.
-  if (end === 'left' ? forMs < 4 * settleMs || forMs > GONE_MS : forMs < stallMs(evidence)) return [];
-  const [at, see] = [`offset ${offset} of ${partitionName(partition)}`, showRecord(partition, offset)];
+  if (isGone ? forMs < 4 * settleMs || forMs > GONE_MS : forMs < stallMs(evidence)) return [];
+  const [at, see] = [`offset ${offset} of ${partitionName(partition)}`, showAndSkip(groupId, partition, offset)];
+  const hasGivenUp = isGone && read.rewind?.offset === offset && read.rewind.count > start.rejoins;
   return [
     found(client, {
       code: 'stalled-consumer',
-      status: 'note',
+      status: isFinal && hasGivenUp ? 'warning' : 'note',
       groupId,
       topic: partition.topic,
       partition: partition.partition,
       offset,
-      text:
-        end === 'left'
-          ? `${nameOf(client)} has left group ${groupId} at ${at}, without committing the records that it had received from there. Nobody has taken over.`
-          : `${nameOf(client)} in group ${groupId} has been at ${at} for at least ${seconds(forMs)}, with a lag of ${log.highWatermark - offset}.${isMember ? '' : ' It is still connected, but its session has expired.'}`,
-      advice:
-        end === 'left'
-          ? `Unless it was shut down, this record or one after it has crashed it. ${client.family === 'kafkajs' ? 'kafkajs does not restart after a SyntaxError or TypeError. ' : ''}Catch errors in the handler. See the record with: ${see}`
-          : `Unless its work takes this long, the handler is hanging on this record or one after it${client.family === 'librdkafka' ? ', or with auto-commit on the one before' : ''}. Give its calls a timeout. See the record with: ${see}`,
+      text: isGone
+        ? `${nameOf(client)} has left group ${groupId} at ${at}, without committing the records that it had received from there. Nobody has taken over.`
+        : `${nameOf(client)} in group ${groupId} has been at ${at} for at least ${seconds(forMs)}, with a lag of ${log.highWatermark - offset}.${isMember ? '' : ' It is still connected, but its session has expired.'}`,
+      advice: isGone
+        ? `Unless it was shut down, this record or one after it has crashed it. ${client.family === 'kafkajs' ? 'kafkajs does not restart after a SyntaxError or TypeError. ' : ''}Catch errors in the handler. ${see}`
+        : `Unless its work takes this long, the handler is hanging on this record or one after it${client.family === 'librdkafka' ? ', or with auto-commit on the one before' : ''}. Give its calls a timeout. ${see}`,
     }),
   ];
 }

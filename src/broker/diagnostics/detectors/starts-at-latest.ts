@@ -1,32 +1,61 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { GroupPartition } from '../evidence.ts';
-import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, ownerReads, SKEW_MS } from './detector.ts';
+import type { Evidence, GroupPartition, GroupView, Read } from '../evidence.ts';
+import { isSameClient, nameOf, termsOf } from '../libraries.ts';
+import { type Detector, type Found, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';
 
-/** A new group has started at the end of a topic that had records, and has received nothing since. */
-export const startsAtLatest: Detector = ({ groups }) =>
-  groups.flatMap(({ groupId, partitions }) =>
-    groupByTopic(partitions.map((each) => [each.topic, each] as const)).flatMap(([topic, ofTopic]) => {
-      const skipping = ofTopic.filter((partition) => skippedIn(partition) > 0);
-      const skipped = skipping.reduce((sum, partition) => sum + skippedIn(partition), 0);
-      const client = skipping[0]?.owner?.client;
-      if (client === undefined) return [];
-      return found(client, {
-        code: 'starts-at-latest',
-        status: 'note',
-        groupId,
-        topic,
-        text: `${nameOf(client)} has skipped the ${count(skipped, 'record')} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`,
-        advice: `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: ${shellCommand`samsa group reset ${groupId} --to earliest`}`,
-      });
-    }),
-  );
+/** A consumer has started at the end of a topic that had records, and has received nothing since. */
+export const startsAtLatest: Detector = (evidence) => [
+  ...evidence.groups.flatMap((group) => ofGroup(group, evidence)),
+  ...evidence.tailing.flatMap((reader) => withoutGroup(reader, evidence)),
+];
 
-function skippedIn(partition: GroupPartition): number {
-  const { start, committed } = partition;
+function ofGroup(group: GroupView, { isFinal }: Evidence): Found[] {
+  const { groupId } = group;
+  const partitions = withMemberReads(group).map(([partition, reads]) => {
+    // A test may stop its consumer before it checks the findings.
+    const skipped = skippedIn(partition, isFinal && group.members.length === 0 ? reads : ownerReads(partition));
+    return { ...partition, reads, skipped };
+  });
+  return groupByTopic(partitions.map((each) => [each.topic, each] as const)).flatMap(([topic, ofTopic]) => {
+    const first = ofTopic.find(({ skipped }) => skipped > 0);
+    const client = (first?.owner ?? first?.start?.member)?.client;
+    if (client === undefined) return [];
+    const hasReceived = ofTopic.some(({ reads }) => reads.some(hasDelivered));
+    return found(client, {
+      code: 'starts-at-latest',
+      status: isFinal && !hasReceived ? 'warning' : 'note',
+      groupId,
+      topic,
+      text: `${nameOf(client)} has skipped the ${recordsIn(ofTopic)} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`,
+      advice: `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: ${shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`}`,
+    });
+  });
+}
+
+/** Always a note: a consumer that stores its own offsets and has caught up looks the same. */
+function withoutGroup({ client, topic, logs }: Evidence['tailing'][number], { nowMs, settleMs }: Evidence): Found[] {
+  const reads = logs.flatMap((log) => log.reads.findLast((read) => isSameClient(read.client, client)) ?? []);
+  const isDeliberate = client.family === 'samsa' || /StreamThread|StateUpdater/.test(client.clientId);
+  if (isDeliberate || reads.some(hasDelivered)) return [];
+  if (!reads.some(({ skipped, firstMs }) => skipped > 0 && nowMs - firstMs >= settleMs)) return [];
+  const text = `${nameOf(client)} has skipped the ${recordsIn(reads)} already in ${topic}, because it started at the latest offset, without a group. Nothing has arrived since.`;
+  const advice = `To read existing records, ${termsOf(client).earliest}, or seek to the beginning.`;
+  return [found(client, { code: 'starts-at-latest', status: 'note', topic, text, advice })];
+}
+
+function hasDelivered({ firstDeliveryMs }: Read): boolean {
+  return firstDeliveryMs !== null;
+}
+
+function recordsIn(parts: readonly Pick<Read, 'skipped'>[]): string {
+  const total = parts.reduce((sum, { skipped }) => sum + skipped, 0);
+  return count(total, 'record');
+}
+
+function skippedIn({ start, committed }: GroupPartition, reads: readonly Read[]): number {
   if (start?.offset !== -1) return 0;
-  const read = ownerReads(partition).find(
+  const read = reads.find(
     ({ skipped, firstMs, firstDeliveryMs, firstOffset }) =>
       skipped > 0 &&
       firstDeliveryMs === null &&

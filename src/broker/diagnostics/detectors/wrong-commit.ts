@@ -33,7 +33,7 @@ function beyondTheEnd({ groupId, partitions }: GroupView): Found | undefined {
     groupId,
     topic: wrong.topic,
     text: `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`,
-    advice: `${RULE}${hint}. Then stop the group, and move it with: ${shellCommand`samsa group reset ${groupId} --topic ${wrong.topic} --to OFFSET`}`,
+    advice: `${RULE}${hint}. Then stop the group, and move it with: ${shellCommand`samsa group reset ${groupId} --topic ${`${wrong.topic}:${wrong.partition}`} --to OFFSET`}`,
   });
 }
 

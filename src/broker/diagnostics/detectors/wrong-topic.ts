@@ -9,7 +9,7 @@ const MAX_MISSING_PER_GROUP = 10;
 
 /** A client uses a topic that does not exist, or subscribes to an empty topic next to a similar one with records. */
 export const wrongTopic: Detector = (evidence) => {
-  const { nowMs, settleMs, groups, missingTopics, similar } = evidence;
+  const { nowMs, settleMs, isFinal, groups, missingTopics, similar } = evidence;
   const isRetrying = ({ requests, topic, sinceMs, lastMs }: MissingTopic): boolean =>
     requests >= MIN_LOOKUPS && (similar.has(topic) || lastMs - sinceMs >= settleMs);
   const findings = missingTopics
@@ -23,6 +23,9 @@ export const wrongTopic: Detector = (evidence) => {
     const subscribers = new Map(
       members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])),
     );
+    // A test may stop its consumer before it checks the findings.
+    for (const { topic, start } of isFinal && members.length === 0 ? group.partitions : [])
+      if (start !== undefined && evidence.partitionCount(topic)) subscribers.set(topic, start.member.client);
     let missingLeft = MAX_MISSING_PER_GROUP;
     for (const [topic, client] of subscribers) {
       const other = similar.get(topic);
@@ -31,10 +34,12 @@ export const wrongTopic: Detector = (evidence) => {
       if (evidence.partitionCount(topic) === undefined) {
         if (other !== undefined || missingLeft-- > 0) findings.unshift(missing({ client, topic, groupId }, evidence));
       } else if (other !== undefined && records > 0 && evidence.written(topic) === 0) {
+        // Two topics that each have their own consumers may both be intended.
+        const isRead = groups.some(({ partitions }) => partitions.some((each) => each.topic === other));
         findings.push(
           found(client, {
             code: 'empty-topic',
-            status: 'note',
+            status: isFinal && !isRead ? 'warning' : 'note',
             groupId,
             topic,
             topics: [topic, other],

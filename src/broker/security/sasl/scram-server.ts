@@ -45,11 +45,15 @@ const CLIENT_FINAL = new RegExp(
 );
 /** The number of random bytes in a server nonce. This is more than RFC 5802 requires. */
 const NONCE_BYTES = 18;
+/** Kafka 3.9 tolerates this mistake, and Kafka 4 does not. */
+export const REPEATED_NONCE =
+  "the client's final SCRAM message has a mismatched nonce, as sent by librdkafka before 2.6.1";
 
 /** The state that the server keeps between the client's first and final messages. */
 interface Begun {
   readonly verifier: ScramVerifier;
   readonly identity: SaslIdentity;
+  readonly clientNonce: string;
   readonly nonce: string;
   /**
    * The client-first-message-bare and server-first-message from RFC 5802, concatenated for use in computing the
@@ -89,13 +93,14 @@ export class ScramServer implements SaslExchange {
     }
     const nonce = match.nonce! + this.#random.bytes(NONCE_BYTES).toString('base64');
     const challenge = `r=${nonce},s=${verifier.salt.toString('base64')},i=${verifier.iterations}`;
-    this.#begun = { verifier, identity, nonce, messages: `${match.bare},${challenge}` };
+    this.#begun = { verifier, identity, clientNonce: match.nonce!, nonce, messages: `${match.bare},${challenge}` };
     return { challenge: Buffer.from(challenge), identity: null };
   }
 
-  #final(message: string, { verifier, identity, nonce, messages }: Begun): SaslStep {
+  #final(message: string, { verifier, identity, clientNonce, nonce, messages }: Begun): SaslStep {
     const match = CLIENT_FINAL.exec(message)?.groups;
     if (match === undefined) throw new SaslFailure("the client's final message is not a valid SCRAM message");
+    if (match.nonce === clientNonce + nonce) throw new SaslFailure(REPEATED_NONCE, { toClient: REPEATED_NONCE });
     if (match.nonce !== nonce) throw new SaslFailure("the client's final message has a mismatched nonce");
     const mechanism = this.#mechanism;
     const authMessage = `${messages},${match.withoutProof}`;

@@ -1,6 +1,8 @@
 /** Routes about the applications that use the cluster: their likely mistakes, their clients and their requests. */
 import type { FastifyInstance } from 'fastify';
 import { applicationFindings, connectedClients, readTrace } from '../../../../client/samsa/diagnostics.ts';
+import { withRunnableCommands } from '../../../../common/collections/advice.ts';
+import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
 import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -19,12 +21,15 @@ export function diagnosticsRoutes(app: FastifyInstance, context: HttpContext): v
     }),
     async (request): Promise<FromSchema<typeof findingList>> => {
       const { group, topic } = request.query;
-      const all = await applicationFindings(context.clientOf(request).cluster);
+      const { cluster } = context.clientOf(request);
+      const all = await applicationFindings(cluster);
       const findings = all.filter(
         ({ groupId, topics }) =>
           (group === undefined || group === groupId) && (topic === undefined || topics.includes(topic)),
       );
-      return { findings };
+      const [broker] = findings.length === 0 ? [] : (await cluster.metadata([])).brokers;
+      const invocation = { env: process.env, address: broker && hostAndPort(broker.host, broker.port) };
+      return { findings: findings.map((each) => ({ ...each, advice: withRunnableCommands(each.advice, invocation) })) };
     },
   );
 

@@ -236,14 +236,24 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   }
 
   /**
-   * Checks that there has been no warning since the last reset, even one that has ended. Notes never count.
+   * Checks that there has been no warning since the last reset, and that no consumer is left without its records by
+   * a misspelled topic, a start at the latest offset, a poison pill or an abandoned transaction.
    *
    * @param ignoredCodes the codes of expected warnings, such as {@code producer-fenced}
    * @throws AssertionError with the warnings, or if a code is unknown
    */
   public void assertNoFindings(String... ignoredCodes) {
+    verifyFindings(false, ignoredCodes);
+  }
+
+  /** Like {@link #assertNoFindings}, but notes count too. */
+  public void assertNoFindingsStrict(String... ignoredCodes) {
+    verifyFindings(true, ignoredCodes);
+  }
+
+  private void verifyFindings(boolean strict, String... ignoredCodes) {
     try {
-      process.post("/findings/verify", "ignore", List.of(ignoredCodes));
+      process.post("/findings/verify", "ignore", List.of(ignoredCodes), "strict", strict);
     } catch (SamsaException e) {
       if (e.error() == null) throw e;
       throw new AssertionError(e.getMessage());

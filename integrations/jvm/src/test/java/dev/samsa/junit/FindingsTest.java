@@ -29,6 +29,18 @@ class FindingsTest {
       assertTrue(message.contains("starts-at-latest") && message.contains("auto.offset.reset"), message);
       assertFalse(message.contains("fromBeginning"), message);
     }
+    assertTrue(assertThrows(AssertionError.class, samsa::assertNoFindings).getMessage().contains("starts-at-latest"));
+  }
+
+  @Test
+  void onlyTheStrictAssertionFailsForANote(SamsaBroker samsa) {
+    Map<String, Object> config = Map.of("bootstrap.servers", samsa.bootstrapServers());
+    try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
+      producer.send(new ProducerRecord<>("orders", 0, 1_600_000_000_000L, "ada", "tea"));
+    }
+    samsa.assertNoFindings();
+    assertThrows(AssertionError.class, samsa::assertNoFindingsStrict);
+    samsa.assertNoFindingsStrict("expired-timestamp");
   }
 
   @Test
