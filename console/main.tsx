@@ -9,6 +9,7 @@ import './app/shell.css';
 import './parts/parts.css';
 import './clients/clients.css';
 import './cluster/cluster.css';
+import './findings/findings.css';
 import './groups/groups.css';
 import './queues/queues.css';
 import './schemas/schemas.css';

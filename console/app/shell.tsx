@@ -1,8 +1,9 @@
 /** The layout shared by all pages: navigation, the current route's page, and notifications. */
 import { ActionIcon, useComputedColorScheme, useMantineColorScheme } from '@mantine/core';
 import { lazy, Suspense, useEffect, useRef } from 'react';
-import { FindingsBanner, FindingsContext, FindingsDot, useLoadedFindings } from '../clients/application-findings.tsx';
 import { ClientsPage } from '../clients/clients-page.tsx';
+import { FindingsBanner, FindingsContext, FindingsDot, useLoadedFindings } from '../findings/application-findings.tsx';
+import { FindingsPage } from '../findings/findings-page.tsx';
 import { GroupPage } from '../groups/group-page.tsx';
 import { GroupsPage } from '../groups/groups-page.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -23,6 +24,7 @@ const SECTIONS = {
   groups: 'Groups',
   queues: 'Queues',
   schemas: 'Schemas',
+  findings: 'Findings',
   clients: 'Clients',
   cluster: 'Cluster',
   access: 'Access',
@@ -73,7 +75,7 @@ function Layout() {
           {Object.entries(SECTIONS).map(([each, title]) => (
             <a key={each} href={href([each])} aria-current={each === section ? 'page' : undefined}>
               {title}
-              {each === 'clients' && <FindingsDot />}
+              {each === 'findings' && <FindingsDot />}
             </a>
           ))}
         </nav>
@@ -101,6 +103,7 @@ function Page({ section, name, tab }: PageProps) {
   if (section === 'groups') return name === undefined ? <GroupsPage /> : <GroupPage key={name} name={name} />;
   if (section === 'queues') return name === undefined ? <QueuesPage /> : <QueuePage key={name} name={name} />;
   if (section === 'schemas') return name === undefined ? <SchemasPage /> : <SubjectPage key={name} name={name} />;
+  if (section === 'findings') return <FindingsPage />;
   if (section === 'clients') return <ClientsPage tab={name} />;
   if (section === 'cluster' || section === 'access') {
     return (

@@ -7,7 +7,6 @@ import { counted } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
-import { ApplicationFindings, useFindings } from './application-findings.tsx';
 import { Trace } from './trace.tsx';
 
 const REFRESH_MS = 2000;
@@ -24,7 +23,6 @@ export function ClientsPage({ tab = 'connected' }: ClientsPageProps) {
         <PageTitle title="Clients" />
         <span className="facts">{clients !== undefined && counted(clients.length, 'client')}</span>
       </div>
-      <ApplicationFindings findings={useFindings()} />
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <Tabs value={tab} onChange={(next) => go(['clients', ...(next === 'trace' ? [next] : [])])} keepMounted={false}>
         <Tabs.List>

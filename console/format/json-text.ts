@@ -66,3 +66,35 @@ export function indented(json: string): Token[] {
   if (plain !== '') tokens.push({ kind: 'plain', text: plain });
   return tokens;
 }
+
+/** Deeper objects count as one value. */
+const MAX_FIELD_DEPTH = 8;
+
+/** The values in a JSON object by dotted path, such as `customer.city`. An array is one value. Empty for other text. */
+export function fieldsOf(text: string): Map<string, string> {
+  const fields = new Map<string, string>();
+  const parts = isJsonDocument(text) ? (text.match(TOKENS) ?? []) : [];
+  const path: string[] = [];
+  for (let at = 1; parts[0] === '{' && at < parts.length; at++) {
+    if (parts[at] === '}') path.pop();
+    if (parts[at] !== ':') continue;
+    const name = String(JSON.parse(parts[at - 1]!));
+    const start = ++at;
+    if (parts[at] === '{' && path.length < MAX_FIELD_DEPTH) {
+      path.push(name);
+      continue;
+    }
+    at = endOfValue(parts, start);
+    const value = parts.slice(start, at + 1).join('');
+    fields.set([...path, name].join('.'), value.startsWith('"') ? JSON.parse(value) : value);
+  }
+  return fields;
+}
+
+function endOfValue(parts: readonly string[], start: number): number {
+  for (let [at, depth] = [start, 0]; ; at++) {
+    if (parts[at] === '{' || parts[at] === '[') depth++;
+    else if (parts[at] === '}' || parts[at] === ']') depth--;
+    if (depth === 0) return at;
+  }
+}

@@ -1,7 +1,7 @@
 /** Columns shared by the group tables. */
 import type { Group } from '../api/groups.ts';
 import { href } from '../app/navigation.ts';
-import { FindingsMark } from '../clients/application-findings.tsx';
+import { FindingsMark } from '../findings/application-findings.tsx';
 import { count } from '../format/numbers.ts';
 import type { Column } from '../parts/data-table.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';

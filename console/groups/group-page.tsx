@@ -14,7 +14,7 @@ import { go, href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { ApplicationFindings, useFindings } from '../clients/application-findings.tsx';
+import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';

@@ -1,4 +1,4 @@
-import { useFindings } from '../clients/application-findings.tsx';
+import { useFindings } from '../findings/application-findings.tsx';
 
 interface GroupStateProps {
   readonly group: string;

@@ -4,7 +4,7 @@
  */
 import { describeTimeLags, type Group, listGroups } from '../api/groups.ts';
 import { type Loaded, useLoaded } from '../app/use-loaded.ts';
-import { useFindings } from '../clients/application-findings.tsx';
+import { useFindings } from '../findings/application-findings.tsx';
 import { type LagSample, lagSentence, type TimeLag, timeLagOf, trendOf, withSample } from './lag-trend.ts';
 
 const LIST_REFRESH_MS = 3000;

@@ -28,9 +28,15 @@ interface ResetOffsetsProps {
 export function ResetOffsets({ group: { group, members, offsets }, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
   const [value, setValue] = useState('');
-  const [topic, setTopic] = useState('');
   const topics = [...new Set(offsets.map((each) => each.topic))];
-  const reset = { to: target === '' ? '' : toOf(target, value), ...(topic === '' ? {} : { topic }) };
+  const [topic, setTopic] = useState(topics.length === 1 ? topics[0]! : '');
+  const [partition, setPartition] = useState('');
+  const partitions = offsets.filter((each) => each.topic === topic).map((each) => String(each.partition));
+  const reset = {
+    to: target === '' ? '' : toOf(target, value),
+    ...(topic === '' ? {} : { topic }),
+    ...(partition === '' ? {} : { partition: Number(partition) }),
+  };
   const preview = useLoaded(`reset ${group} ${JSON.stringify(reset)}`, async (signal) =>
     reset.to === '' ? [] : resetOffsets(group, { ...reset, preview: true }, signal),
   );
@@ -86,8 +92,19 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
             <NativeSelect
               label="Topic"
               value={topic}
-              onChange={(event) => setTopic(event.currentTarget.value)}
+              onChange={(event) => {
+                setTopic(event.currentTarget.value);
+                setPartition('');
+              }}
               data={[{ value: '', label: 'All topics in the group' }, ...topics]}
+            />
+          )}
+          {topic !== '' && (
+            <NativeSelect
+              label="Partition"
+              value={partition}
+              onChange={(event) => setPartition(event.currentTarget.value)}
+              data={[{ value: '', label: 'All partitions' }, ...partitions]}
             />
           )}
         </div>

@@ -3,7 +3,7 @@ import type { UnhealthyTopics } from '../api/topics.ts';
 import { href } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { ApplicationFindings, useFindings } from '../clients/application-findings.tsx';
+import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
 import { count, counted } from '../format/numbers.ts';
 import { duration } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';

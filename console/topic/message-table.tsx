@@ -3,8 +3,10 @@ import { memo } from 'react';
 import { idOf, type Message } from '../api/messages.ts';
 import { upIcon } from '../app/icons.tsx';
 import { asShown } from '../format/binary.ts';
+import { fieldsOf } from '../format/json-text.ts';
 import { count, counted } from '../format/numbers.ts';
 import { clockTime, dayOf, kindOfDay } from '../format/times.ts';
+import { useColumns } from './columns.tsx';
 import { DataPreview } from './data-preview.tsx';
 
 /** Whether most of the listed keys are binary, and whether most of the listed values are. */
@@ -25,6 +27,7 @@ interface MessageTableProps {
 }
 
 export function MessageTable({ messages, search, binary, selected, onSelect, fresh, onRefresh }: MessageTableProps) {
+  const columns = useColumns();
   const todayMs = new Date().setHours(0, 0, 0, 0);
   const selectedId = selected === undefined ? undefined : idOf(selected);
   return (
@@ -41,7 +44,11 @@ export function MessageTable({ messages, search, binary, selected, onSelect, fre
             <th className="number partition">Partition</th>
             <th className="number offset">Offset</th>
             <th className="key">Key</th>
-            <th>Value</th>
+            {(columns.length === 0 ? ['Value'] : columns).map((path) => (
+              <th key={path} title={path}>
+                {path}
+              </th>
+            ))}
           </tr>
         </thead>
         <tbody>
@@ -51,6 +58,7 @@ export function MessageTable({ messages, search, binary, selected, onSelect, fre
               message={message}
               search={search}
               binary={binary}
+              columns={columns}
               todayMs={todayMs}
               isSelected={idOf(message) === selectedId}
               onSelect={onSelect}
@@ -66,14 +74,16 @@ interface RowProps {
   readonly message: Message;
   readonly search: string;
   readonly binary: Binary;
+  readonly columns: readonly string[];
   readonly todayMs: number;
   readonly isSelected: boolean;
   readonly onSelect: (message: Message) => void;
 }
 
 /** A table row. It is memoized because a live tail re-renders the table several times per second. */
-const Row = memo(function Row({ message, search, binary, todayMs, isSelected, onSelect }: RowProps) {
+const Row = memo(function Row({ message, search, binary, columns, todayMs, isSelected, onSelect }: RowProps) {
   const { timestamp, partition, offset, key, value } = message;
+  const fields = columns.length > 0 && typeof value === 'string' ? fieldsOf(value) : undefined;
   const [time, fraction] = clockTime(timestamp).split(/(?=\.)/);
   return (
     <tr className={isSelected ? 'selected' : undefined}>
@@ -94,9 +104,17 @@ const Row = memo(function Row({ message, search, binary, todayMs, isSelected, on
       <td className="key">
         <DataPreview data={asShown(key, binary.keys)} search={search} />
       </td>
-      <td className="value">
-        <DataPreview data={asShown(value, binary.values)} search={search} />
-      </td>
+      {fields?.size ? (
+        columns.map((path) => (
+          <td key={path} className="value">
+            {fields.has(path) && <DataPreview data={fields.get(path)!} search={search} />}
+          </td>
+        ))
+      ) : (
+        <td className="value" colSpan={columns.length || 1}>
+          <DataPreview data={asShown(value, binary.values)} search={search} />
+        </td>
+      )}
     </tr>
   );
 });

@@ -62,6 +62,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         choice={choice}
         choose={choose}
         partitions={details?.partitions ?? []}
+        messages={messages}
         isLive={state.isLive}
         onLive={setLive}
       />

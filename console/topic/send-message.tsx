@@ -2,6 +2,7 @@ import { ActionIcon, Button, Modal, NativeSelect, TextInput } from '@mantine/cor
 import { useState } from 'react';
 import { type Data, type Header, headersOf, type Message, produce } from '../api/messages.ts';
 import { listSubjects } from '../api/schemas.ts';
+import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -10,7 +11,6 @@ import { type Content, DataInput } from './data-input.tsx';
 
 interface SendMessageProps {
   readonly topic: string;
-  readonly partitions: number;
   /** The message to prefill the form with. */
   readonly original: Message | undefined;
   readonly onClose: () => void;
@@ -36,19 +36,22 @@ function ownHeaders(message: Message): Header[] {
   return headersOf(message).filter(({ key }) => !ofSchemas.includes(key));
 }
 
-export function SendMessage({ topic, partitions, original, onClose, onSent }: SendMessageProps) {
+export function SendMessage({ topic, original, onClose, onSent }: SendMessageProps) {
   const { data: subjects = [] } = useLoaded('subjects', listSubjects);
   const [key, setKey] = useState(contentOf(original?.key ?? null, original?.keySchema));
   const [edited, setValue] = useState(original && contentOf(original.value, original.valueSchema));
   // Preselect the subject `<topic>-value`, which is the name that serializers use by default.
   const subject = subjects.find((each) => each === `${topic}-value`);
   const value = edited ?? { data: '', schema: subject === undefined ? undefined : { subject } };
+  const [target, setTarget] = useState(topic);
+  const { data: topics = [] } = useLoaded('topic names', listTopicNames);
+  const { data: details } = useLoaded(`target ${target}`, (signal) => describeTopic(target, signal));
   const [partition, setPartition] = useState('');
   const [headers, setHeaders] = useState<readonly Row[]>(() =>
     original === undefined ? [] : ownHeaders(original).map((header, id) => ({ ...header, id })),
   );
   const send = async (): Promise<void> => {
-    const written = await produce(topic, {
+    const written = await produce(target, {
       key: key.data,
       keySchema: key.schema,
       value: value.data,
@@ -56,7 +59,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
       headers: headers.map(({ key: name, value: content }) => ({ key: name, value: content })),
       ...(partition === '' ? {} : { partition: Number(partition) }),
     });
-    notify(`Sent to partition ${written.partition}, offset ${written.offset}`);
+    notify(`Sent to ${target === topic ? '' : `${target}, `}partition ${written.partition}, offset ${written.offset}`);
     onSent();
     onClose();
   };
@@ -65,6 +68,17 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
   return (
     <Modal opened onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
       <Form action="Send" onSubmit={send} onClose={onClose}>
+        {original !== undefined && (
+          <NativeSelect
+            label="Topic"
+            value={target}
+            onChange={(event) => {
+              setTarget(event.currentTarget.value);
+              setPartition('');
+            }}
+            data={[...new Set([topic, ...topics])].filter((name) => name === topic || !name.startsWith('__')).sort()}
+          />
+        )}
         <DataInput label="Key" none="No key" content={key} subjects={subjects} onChange={setKey} />
         <DataInput
           label="Value"
@@ -118,7 +132,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
           onChange={(event) => setPartition(event.currentTarget.value)}
           data={[
             { value: '', label: 'Automatic (by key)' },
-            ...Array.from({ length: partitions }, (_, index) => String(index)),
+            ...Array.from({ length: details?.partitions.length ?? 0 }, (_, index) => String(index)),
           ]}
         />
       </Form>

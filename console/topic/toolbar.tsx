@@ -1,11 +1,13 @@
 /** Controls that select which messages to show. */
 import { ActionIcon, Button, NativeSelect, TextInput } from '@mantine/core';
 import { useEffect, useState } from 'react';
+import type { Message } from '../api/messages.ts';
 import type { Partition } from '../api/topics.ts';
 import { helpIcon, searchIcon } from '../app/icons.tsx';
 import { openOnlyMatch } from '../app/keyboard.ts';
 import { count } from '../format/numbers.ts';
 import { localInput } from '../format/times.ts';
+import { ColumnPicker } from './columns.tsx';
 import { SearchHelp } from './search-help.tsx';
 import { type Choice, type From, isoOf } from './use-view.ts';
 
@@ -15,13 +17,15 @@ interface ToolbarProps {
   readonly choice: Choice;
   readonly choose: (change: Partial<Choice>) => void;
   readonly partitions: readonly Partition[];
+  readonly messages: readonly Message[];
   readonly isLive: boolean;
   readonly onLive: (isLive: boolean) => void;
 }
 
-export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarProps) {
+export function Toolbar({ choice, choose, partitions, messages, isLive, onLive }: ToolbarProps) {
   const { from, partition, offset, time, until, search } = choice;
   const [showsHelp, setShowsHelp] = useState(false);
+  const [showsColumns, setShowsColumns] = useState(false);
   const begin = (next: From): void =>
     choose({
       from: next,
@@ -87,6 +91,9 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
       >
         {helpIcon}
       </ActionIcon>
+      <Button variant="default" aria-expanded={showsColumns} onClick={() => setShowsColumns(!showsColumns)}>
+        Columns
+      </Button>
       <Button
         className="live"
         variant="default"
@@ -97,6 +104,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
         Live
       </Button>
       {showsHelp && <SearchHelp />}
+      {showsColumns && <ColumnPicker messages={messages} />}
     </div>
   );
 }

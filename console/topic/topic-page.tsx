@@ -8,8 +8,8 @@ import { go, href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { ApplicationFindings, useFindings } from '../clients/application-findings.tsx';
 import { Configs } from '../configs/configs.tsx';
+import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
@@ -108,7 +108,6 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       {draft !== undefined && (
         <SendMessage
           topic={name}
-          partitions={topic?.partitions.length ?? 1}
           original={draft === 'new' ? undefined : draft}
           onClose={() => setDraft(undefined)}
           onSent={() => {

@@ -6,7 +6,7 @@ import { canWrite } from '../app/mode.ts';
 import { adjust, href, usePlace } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { FindingsMark } from '../clients/application-findings.tsx';
+import { FindingsMark } from '../findings/application-findings.tsx';
 import { bytes, count, counted, rate } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';

@@ -1,36 +1,8 @@
 /** What a Samsa broker reports about the applications that use it (ADR 0135). `schema/` has the wire formats. */
 import type { ErrorName } from '../errors.ts';
+import { FINDING_CODES, type FindingCode } from './finding-codes.ts';
 
-/** Each code has a section in docs/findings.md. Codes are stable. */
-export const FINDING_CODES = [
-  'starts-at-latest',
-  'missing-topic',
-  'empty-topic',
-  'idle-consumers',
-  'mixed-subscriptions',
-  'open-transaction',
-  'stalled-consumer',
-  'missing-codec',
-  'slow-handler',
-  'rebalance-loop',
-  'poison-pill',
-  'never-commits',
-  'wrong-commit',
-  'deleted-before-read',
-  'expired-timestamp',
-  'key-split',
-  'producer-fenced',
-  'record-rejected',
-  'missing-schema-id',
-  'unknown-schema-id',
-  'producer-per-record',
-  'commit-per-record',
-  'request-failed',
-  'wrong-listener',
-  'unreachable-address',
-] as const;
-
-export type FindingCode = (typeof FINDING_CODES)[number];
+export { FINDING_CODES, type FindingCode };
 
 /**
  * A likely mistake in an application. Fields that do not apply are null.

@@ -4,7 +4,7 @@ import { areBinary, asShown } from '../../console/format/binary.ts';
 import { csv } from '../../console/format/export.ts';
 import { hexDump } from '../../console/format/hex.ts';
 import { escaped, splitHidden } from '../../console/format/hidden.ts';
-import { indented, isJsonDocument } from '../../console/format/json-text.ts';
+import { fieldsOf, indented, isJsonDocument } from '../../console/format/json-text.ts';
 import { bytes, count, milliseconds } from '../../console/format/numbers.ts';
 import { firstOffset } from '../../console/format/offsets.ts';
 import { clockTime, dayOf, isoTime, kindOfDay } from '../../console/format/times.ts';
@@ -150,4 +150,16 @@ test('aligns the metric histories of all brokers on one time axis, with gaps for
     [null, null, null, null],
   ]);
   expect(timelineOf([history([], [])]).seconds).toEqual([]);
+});
+
+test('JSON fields have dotted paths, and keep the digits of large numbers', () => {
+  const text =
+    '{"id": 9007199254740993, "data": {"to": {"city": "a:\\"}"}, "items": [{"n": 1}, []], "none": {}}, "ok": null}';
+  expect(Object.fromEntries(fieldsOf(text))).toEqual({
+    id: '9007199254740993',
+    'data.to.city': 'a:"}',
+    'data.items': '[{"n":1},[]]',
+    ok: 'null',
+  });
+  for (const other of ['[{"a":1}]', '{"a":', 'a:b']) expect(fieldsOf(other).size).toBe(0);
 });

@@ -1,3 +1,4 @@
+import { FINDING_CODES } from '../../../../protocol/samsa/finding-codes.ts';
 import { listOf, objectOf } from './schemas.ts';
 
 const text = { type: 'string' } as const;
@@ -18,7 +19,7 @@ export const findingsQuery = {
 
 export const findingList = objectOf({
   findings: listOf({
-    code: { ...text, description: 'A stable code, with a section in the documentation', examples: ['poison-pill'] },
+    code: { ...text, description: 'A stable code, with a section in the documentation', enum: FINDING_CODES },
     status: { type: 'string', enum: ['warning', 'note'], description: 'A note describes what can be intentional' },
     text: { ...text, description: 'The evidence' },
     advice: { ...text, description: "The fix, in the config names of the client's library" },

@@ -1,18 +1,19 @@
 import { createContext, useContext } from 'react';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
-import { helpIcon, warningIcon } from '../app/icons.tsx';
 import { href } from '../app/navigation.ts';
-import { useLoaded } from '../app/use-loaded.ts';
+import { type Loaded, useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
+import { FindingCard } from './finding-card.tsx';
+import { TITLES, worstFirst } from './titles.ts';
 
 const REFRESH_MS = 3000;
 
-export const FindingsContext = createContext<readonly ApplicationFinding[]>([]);
+export const FindingsContext = createContext<Partial<Loaded<readonly ApplicationFinding[]>>>({});
 
-/** Polls the findings for the layout that all pages share. Empty until they have loaded, or if they cannot be. */
-export function useLoadedFindings(): readonly ApplicationFinding[] {
-  return useLoaded('findings', listFindings, REFRESH_MS).data ?? [];
+/** Polls the findings for the layout that all pages share. */
+export function useLoadedFindings(): Loaded<readonly ApplicationFinding[]> {
+  return useLoaded('findings', (signal) => listFindings(signal).then(worstFirst), REFRESH_MS);
 }
 
 interface Subject {
@@ -20,9 +21,9 @@ interface Subject {
   readonly topic?: string;
 }
 
-/** The current findings about a group or topic, or all of them. Warnings come first. */
+/** The current findings about a group or topic, or all of them. The worst come first. */
 export function useFindings({ group, topic }: Subject = {}): readonly ApplicationFinding[] {
-  return useContext(FindingsContext).filter(
+  return (useContext(FindingsContext).data ?? []).filter(
     ({ groupId, topics }) =>
       (group === undefined || groupId === group) && (topic === undefined || topics.includes(topic)),
   );
@@ -56,12 +57,16 @@ export function FindingsBanner() {
   if (findings.length === 0) return null;
   return (
     <p className="alarm warning">
-      <VisibleText text={findings[0]!.text} />{' '}
-      <a href={href(['clients'])}>
+      <strong>{TITLES[findings[0]!.code]}:</strong> <VisibleText text={findings[0]!.text} />{' '}
+      <a href={href(['findings'])}>
         {findings.length === 1 ? 'Show the finding' : `Show all ${findings.length} findings`}
       </a>
     </p>
   );
+}
+
+function keyOf({ code, groupId, transactionalId, clientId, topic, partition, text }: ApplicationFinding): string {
+  return [code, groupId ?? transactionalId ?? clientId ?? text, topic, partition].join();
 }
 
 interface ApplicationFindingsProps {
@@ -72,24 +77,9 @@ interface ApplicationFindingsProps {
 export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
   if (findings.length === 0) return null;
   return (
-    <section className="findings" aria-label="Findings">
-      {findings.map(({ code, status, text, advice, groupId, clientId, topic, partition, offset }) => (
-        <div key={[code, groupId, clientId, topic ?? text, partition].join()} className={`finding ${status}`}>
-          <span role="img" aria-label={status}>
-            {status === 'warning' ? warningIcon : helpIcon}
-          </span>
-          <div>
-            <p className="sentence verbatim">
-              <VisibleText text={text} />
-            </p>
-            <p className="muted">
-              <VisibleText text={advice} />
-            </p>
-            {topic !== null && offset !== null && code !== 'deleted-before-read' && (
-              <a href={href(['topics', topic], { message: `${partition}:${offset}` })}>Show the record</a>
-            )}
-          </div>
-        </div>
+    <section className="finding-cards" aria-label="Findings">
+      {findings.map((finding) => (
+        <FindingCard key={keyOf(finding)} finding={finding} />
       ))}
     </section>
   );

@@ -1,0 +1,71 @@
+import { useState } from 'react';
+import { COMMAND } from '../../src/common/collections/advice.ts';
+import type { ApplicationFinding } from '../api/diagnostics.ts';
+import { canWrite } from '../app/mode.ts';
+import { href } from '../app/navigation.ts';
+import { CopyButton } from '../parts/copy-button.tsx';
+import { OpenButton } from '../parts/danger.tsx';
+import { VisibleText } from '../parts/visible-text.tsx';
+import { SkipRecord, type StuckRecord } from './skip-record.tsx';
+import { TITLES } from './titles.ts';
+
+export function FindingCard({ finding }: { readonly finding: ApplicationFinding }) {
+  const { code, status, text, advice, groupId, topic, partition, offset } = finding;
+  // The dialog keeps the record that the user chose, even if the finding moves on to another.
+  const [skipping, setSkipping] = useState<StuckRecord>();
+  const stuck = stuckRecordOf(finding);
+  return (
+    <article className={`finding-card is-${status}`}>
+      <header>
+        <h2>{TITLES[code]}</h2>
+        <span className={status === 'warning' ? 'badge warning' : 'badge'}>{status}</span>
+        <code className="muted">{code}</code>
+      </header>
+      <p>
+        <VisibleText text={text} />
+      </p>
+      <div className="advice">{advice.split(COMMAND).map(advicePart)}</div>
+      <footer>
+        {canWrite && stuck !== undefined && (
+          <OpenButton size="compact-sm" isDangerous onClick={() => setSkipping(stuck)}>
+            Skip the record
+          </OpenButton>
+        )}
+        {topic !== null && offset !== null && code !== 'deleted-before-read' && (
+          <a href={href(['topics', topic], { message: `${partition}:${offset}` })}>Show the record</a>
+        )}
+        {groupId !== null && <a href={href(['groups', groupId])}>Show the group</a>}
+        {topic !== null && offset === null && code !== 'missing-topic' && (
+          <a href={href(['topics', topic])}>Show the topic</a>
+        )}
+      </footer>
+      {skipping !== undefined && <SkipRecord record={skipping} onClose={() => setSkipping(undefined)} />}
+    </article>
+  );
+}
+
+/** A blocked queue names no client. Resetting it would repeat the jobs that it has finished since. */
+function stuckRecordOf({
+  code,
+  clientId,
+  groupId,
+  topic,
+  partition,
+  offset,
+}: ApplicationFinding): StuckRecord | undefined {
+  if ((code !== 'poison-pill' && code !== 'stalled-consumer') || clientId === null) return undefined;
+  return { group: groupId!, topic: topic!, partition: partition!, offset: offset! };
+}
+
+/** Renders one part of an advice that was split on `COMMAND`. The parts at odd indexes are commands. */
+function advicePart(part: string, at: number) {
+  if (at % 2 === 0) return <VisibleText key={at} text={part.replace(/^\. ?/, '')} />;
+  return (
+    <div key={at} className="command">
+      <code>
+        <VisibleText text={part} />
+      </code>
+      <CopyButton text={part} what="command" />
+    </div>
+  );
+}

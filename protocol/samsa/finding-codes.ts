@@ -1,0 +1,30 @@
+/** Each code has a section in docs/findings.md. Codes are stable. */
+export const FINDING_CODES = [
+  'starts-at-latest',
+  'missing-topic',
+  'empty-topic',
+  'idle-consumers',
+  'mixed-subscriptions',
+  'open-transaction',
+  'stalled-consumer',
+  'missing-codec',
+  'slow-handler',
+  'rebalance-loop',
+  'poison-pill',
+  'never-commits',
+  'wrong-commit',
+  'deleted-before-read',
+  'expired-timestamp',
+  'key-split',
+  'producer-fenced',
+  'record-rejected',
+  'missing-schema-id',
+  'unknown-schema-id',
+  'producer-per-record',
+  'commit-per-record',
+  'request-failed',
+  'wrong-listener',
+  'unreachable-address',
+] as const;
+
+export type FindingCode = (typeof FINDING_CODES)[number];
