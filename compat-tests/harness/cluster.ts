@@ -171,10 +171,11 @@ export class ClusterNode extends BrokerProcess {
   readonly roles: string;
   readonly isBroker: boolean;
   readonly isController: boolean;
-  readonly address: string;
+  /** Change this, or `data`, only together with the properties file. */
+  address: string;
   readonly controllerAddress: string;
   /** The log directory. */
-  readonly data: string;
+  data: string;
   /** A command that runs the node's own, for example as another user. */
   prefix: Command | [] = [];
   override startTimeoutMs = 120_000;

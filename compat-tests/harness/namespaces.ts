@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto';
 import type { ClusterNode, Network } from './cluster.ts';
 
 export interface Namespaces extends Network {
+  silence(node: Pick<ClusterNode, 'id'>): void;
   /**
    * Drops the packets from one node to another, but not the reverse. Returns a function that undoes it.
    * @param ports a range such as `9092-9093`, to drop only packets for these destination ports

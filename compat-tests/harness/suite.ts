@@ -1,7 +1,8 @@
 /** What test files need in addition to vitest. The rest of the harness also works without vitest. */
 import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, onTestFailed, onTestFinished, test } from 'vitest';
 import { Broker, type BrokerOptions, startBroker } from './broker.ts';
 import { Cluster, type ClusterOptions, type NodeDescription } from './cluster.ts';
 
@@ -64,6 +65,14 @@ export async function scenarioCluster(nodes: NodeDescription[], options?: Cluste
   });
   await cluster.start(...nodes);
   return cluster;
+}
+
+/** Keeps a copy of a temporary directory if the current scenario fails. */
+export function keepOnFailure(directory: string): void {
+  onTestFailed(() => {
+    cpSync(directory, `${directory}-failed`, { recursive: true, preserveTimestamps: true });
+    console.log(`the files are kept in ${directory}-failed`);
+  });
 }
 
 /** Guards code that changes mounts or network settings, and so must not run on the host. */

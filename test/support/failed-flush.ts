@@ -1,4 +1,4 @@
-/** The broker's side of `compat-tests/faults/nemesis/failed-flush.mjs`, which provides the disks. */
+/** The broker's side of `compat-tests/faults/nemesis/failed-flush.test.ts`, which provides the disks. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -28,7 +28,7 @@ import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** The Java clients of the fault suite. clients.mjs describes the workers and commands, and history.mjs the events. */
+/** The Java clients of the fault suite. clients.ts describes the workers and commands, and history.ts the events. */
 public final class Workload {
     private static final int PARTITIONS = 3;
     private static final Duration POLL = Duration.ofMillis(100);

@@ -1,4 +1,4 @@
-"""The librdkafka clients of the fault suite. clients.mjs describes the workers and commands, and history.mjs the events."""
+"""The librdkafka clients of the fault suite. clients.ts describes the workers and commands, and history.ts the events."""
 
 import concurrent.futures
 import contextlib

@@ -1,9 +1,18 @@
 /** A raw Kafka protocol connection. Requests can be pipelined, and fail if their response does not arrive in time. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { codec, type Decoded, type Encodable, inVersions, type Message, messageNamed, Reader, Writer } from 'samsa-kafka/protocol';
-import { HANG_MS } from '../wait.ts';
+import {
+  codec,
+  type Decoded,
+  type Encodable,
+  inVersions,
+  type Message,
+  messageNamed,
+  Reader,
+  Writer,
+} from 'samsa-kafka/protocol';
 import type * as schemas from '../../../protocol/schema/index.ts';
+import { HANG_MS } from '../wait.ts';
 
 type Schemas = typeof schemas;
 type PascalCase<Name extends string> = Name extends `${infer First}_${infer Rest}`
@@ -17,6 +26,10 @@ type Apis = { [Name in keyof Schemas as Schemas[Name] extends Pair ? PascalCase<
 export type ApiName = keyof Apis;
 export type RequestOf<Api extends ApiName> = Encodable<Apis[Api][0]>;
 export type ResponseOf<Api extends ApiName> = Decoded<Apis[Api][1]>;
+/** An element of an array field. */
+export type ElementOf<Field> = Field extends readonly (infer Element)[] ? Element : never;
+/** An element of an array in a request, such as `EntryOf<'CreateTopics', 'topics'>`. */
+export type EntryOf<Api extends ApiName, Field extends keyof RequestOf<Api>> = ElementOf<RequestOf<Api>[Field]>;
 /** Sends a request, and resolves with the decoded response. */
 export type Requester = <Api extends ApiName>(
   api: Api,

@@ -1,5 +1,5 @@
 /**
- * Tests OAUTHBEARER on Kafka listeners, over HTTP and between nodes. `compat-tests/comparison/sasl/oauth.mjs` compares the
+ * Tests OAUTHBEARER on Kafka listeners, over HTTP and between nodes. `compat-tests/comparison/sasl/oauth.test.ts` compares the
  * behaviour with Apache Kafka's.
  */
 

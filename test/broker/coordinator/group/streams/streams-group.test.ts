@@ -1,6 +1,6 @@
 /**
  * Tests streams groups (KIP-1071). The same rules are compared with Apache Kafka in
- * compat-tests/comparison/differential/streams-groups.mjs.
+ * compat-tests/comparison/differential/streams-groups.ts.
  */
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../../../protocol/errors.ts';

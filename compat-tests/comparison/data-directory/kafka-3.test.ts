@@ -1,0 +1,81 @@
+/**
+ * Tests switching images on the same volume: Apache Kafka 3.x fills a directory, Samsa runs on it with the CLUSTER_ID
+ * found in many Compose files, and the same Kafka release runs on it again.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'vitest';
+import { startBroker } from '../../harness/broker.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { loggingJvm } from '../../harness/java/jvm.ts';
+import { isShort, keepOnFailure } from '../../harness/suite.ts';
+import { compare, settle } from './compare.ts';
+import { dump, fill } from './programs.ts';
+import { still } from './samsa-on-kafka.ts';
+
+const RELEASES = ['3.3.2', '3.4.1', '3.5.2', '3.6.2', '3.7.2', '3.8.1', '3.9.1'];
+/**
+ * This cluster ID is a non-canonical Base64 encoding of a UUID. The canonical encoding ends with `Qg` instead of `Qk`.
+ */
+const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
+const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3'];
+/** Forces Samsa to write a metadata snapshot, which Kafka must then load. */
+const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
+
+/**
+ * Known differences in the responses of older Kafka releases, regardless of which broker wrote the directory. A
+ * difference applies only to releases earlier than `before`.
+ */
+const ofOlderReleases = [
+  { before: '3.5', path: /^scram$/, reason: 'KRaft has no SCRAM' },
+  { before: '3.8', path: /\/maxTimestamp$/, reason: 'the last offset of the batch is returned (KAFKA-16310)' },
+  { before: '3.8', path: /^groups\/[^/]+\/type$/, value: '', reason: 'ListGroups has no types' },
+];
+
+for (const release of isShort ? RELEASES.slice(0, 1) : RELEASES) {
+  test(`a Kafka ${release} directory migrates to Samsa and back: clients see the same data`, () =>
+    thereAndBack(release));
+}
+
+async function thereAndBack(release: string) {
+  const data = temporaryDirectory('kafka-3');
+  keepOnFailure(data);
+  const first = await onKafka(release, data, async (address) => {
+    await fill(address, 1);
+    return dump(address);
+  });
+  const samsa = await startBroker({
+    logDirs: [data],
+    settings: [...settings, SNAPSHOTS],
+    env: { SAMSA_KAFKA_ENV: 'true', CLUSTER_ID },
+  });
+  let continued: unknown;
+  try {
+    assertSame(release, first, await dump(samsa.address));
+    await fill(samsa.address, 2, { more: true });
+    continued = await dump(samsa.address);
+  } finally {
+    await samsa.stop();
+  }
+  const snapshots = readdirSync(join(data, '__cluster_metadata-0')).filter((name) => name.endsWith('.checkpoint'));
+  assert.notDeepEqual(snapshots, [], 'metadata snapshots');
+  assertSame(release, continued, await onKafka(release, data, dump));
+}
+
+async function onKafka(release: string, data: string, work: (address: string) => Promise<unknown>) {
+  const options = { hasStaticVoters: true, clusterId: CLUSTER_ID, java: loggingJvm };
+  const kafka = await startBroker({ kind: `kafka-${release}`, ...options, logDirs: [data], settings });
+  try {
+    return await work(kafka.address);
+  } finally {
+    await kafka.stop();
+  }
+}
+
+function assertSame(release: string, wanted: unknown, found: unknown) {
+  const { compared, differences } = compare(wanted, found);
+  const known = ofOlderReleases.filter(({ before }) => release < before);
+  assert.deepEqual(settle(differences, known).left, []);
+  console.log(`${compared} values compared`);
+}
