@@ -26,7 +26,7 @@ try {
   console.log(`${perSecond} records/s in batches of ${batch}`);
 
   const body = JSON.stringify({ topic: 'singles', key: 'k', value: 'v'.repeat(valueBytes) });
-  const singles = { port: new URL(url).port, path: '/produce', body, perSecond: 500 };
+  const singles = { port: Number(new URL(url).port), path: '/produce', body, perSecond: 500 };
   await paced({ ...singles, seconds: warmUpS });
   const one = await paced({ ...singles, seconds: loadS });
   assert.equal(one.failed, 0);

@@ -12,7 +12,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** ADDRESS COUNT DELAY_MS MODE…, as producers.mjs describes. */
+/** ADDRESS COUNT DELAY_MS MODE…, as producers.test.ts describes. */
 public final class Scheduling {
     public static void main(String[] args) throws Exception {
         int count = Integer.parseInt(args[1]);

@@ -1,4 +1,4 @@
-"""ADDRESS COUNT DELAY_MS MODE..., as producers.mjs describes."""
+"""ADDRESS COUNT DELAY_MS MODE..., as producers.test.ts describes."""
 import sys
 import time
 

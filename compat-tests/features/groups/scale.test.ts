@@ -4,10 +4,10 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, onTestFinished, test } from 'vitest';
 import type { Broker } from '../../harness/broker.ts';
+import { cpuMsOf, memoryMib } from '../../harness/proc.ts';
 import { Raw } from '../../harness/raw/connection.ts';
 import { scenarioBroker } from '../../harness/suite.ts';
 import { STALL_MS, until } from '../../harness/wait.ts';
@@ -89,10 +89,7 @@ test('500 members on 1,000 topics', async () => {
 
 /** The CPU time, current memory and peak memory of a process. */
 function usageOf(pid: number) {
-  const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13);
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  const megabytes = (name: string) => Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024);
-  return { cpuMs: (Number(user) + Number(system)) * 10, mb: megabytes('VmRSS'), peakMb: megabytes('VmHWM') };
+  return { cpuMs: cpuMsOf(pid), mb: Math.round(memoryMib(pid)), peakMb: Math.round(memoryMib(pid, 'VmHWM')) };
 }
 
 async function createTopics(names: string[], numPartitions: number) {

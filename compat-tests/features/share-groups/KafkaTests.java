@@ -8,12 +8,12 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import kafka.network.SocketServer;
@@ -41,8 +41,8 @@ import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * CLASS…: runs Apache Kafka's own tests, unchanged, against brokers in another process. Only what reaches into a broker's
- * objects is replaced: the cluster, and the helpers that wait for topics. Asks kafka-tests.mjs for brokers with lines that begin
- * with `?`, and prints `ok …` or `not ok …` for each test. The variable ONLY chooses tests by a part of their name.
+ * objects is replaced: the cluster, and the helpers that wait for topics. Asks kafka-tests.test.ts for brokers with lines that begin
+ * with `?`, prints the names of the tests, and then runs each test whose name it reads, responding with `ok` or `error …`.
  */
 public final class KafkaTests {
     private static final BufferedReader ANSWERS = new BufferedReader(new InputStreamReader(System.in));
@@ -51,21 +51,24 @@ public final class KafkaTests {
 
     public static void main(String[] classes) throws Exception {
         replaceHelpers();
+        Map<String, Callable<String>> tests = new TreeMap<>();
         for (String name : classes) {
             Class<?> suite = Class.forName(name);
-            Method[] methods = suite.getMethods();
-            Arrays.sort(methods, Comparator.comparing(Method::getName));
-            for (Method method : methods) {
-                if (!method.getName().contains(System.getenv().getOrDefault("ONLY", ""))) continue;
+            for (Method method : suite.getMethods()) {
                 ClusterTests several = method.getAnnotation(ClusterTests.class);
                 ClusterTest[] variants = several == null ? method.getAnnotationsByType(ClusterTest.class) : several.value();
-                for (int at = 0; at < variants.length; at++) run(suite, method, variants[at], at + 1);
+                for (int at = 0; at < variants.length; at++) {
+                    ClusterTest variant = variants[at];
+                    tests.put(suite.getSimpleName() + "." + method.getName() + " " + (at + 1), () -> run(suite, method, variant));
+                }
             }
         }
+        System.out.println("ok " + String.join("\t", tests.keySet()));
+        for (String name; (name = ANSWERS.readLine()) != null; ) System.out.println(tests.get(name).call());
         Runtime.getRuntime().halt(0);
     }
 
-    private static void run(Class<?> suite, Method method, ClusterTest variant, int number) throws Exception {
+    private static String run(Class<?> suite, Method method, ClusterTest variant) throws Exception {
         ClusterTestDefaults defaults = suite.getAnnotation(ClusterTestDefaults.class);
         // Samsa's default is 0, and the tests go by that of Apache Kafka.
         Map<String, String> settings = new TreeMap<>(Map.of("group.share.assignment.interval.ms", "1000"));
@@ -83,20 +86,20 @@ public final class KafkaTests {
                 admin.updateFeatures(Map.of(feature.feature().featureName(), update), new UpdateFeaturesOptions()).all().get();
             }
         }
-        String name = suite.getSimpleName() + "." + method.getName() + " " + number;
+        String result = "ok";
         Object test = suite.getConstructor(ClusterInstance.class).newInstance(cluster(settings));
         try {
             callAll(test, BeforeEach.class);
             method.invoke(test);
-            System.out.println("ok " + name);
         } catch (InvocationTargetException failure) {
             Throwable cause = failure;
             while (cause instanceof InvocationTargetException) cause = cause.getCause();
             List<StackTraceElement> places = Arrays.stream(cause.getStackTrace())
                 .filter(place -> place.getClassName().startsWith("kafka.server.Share")).toList();
-            System.out.println(("not ok " + name + ": " + cause + " at " + places).replace('\n', ' '));
+            result = ("error " + cause + " at " + places).replace('\n', ' ');
         }
         callAll(test, AfterEach.class);
+        return result;
     }
 
     private static void callAll(Object test, Class<? extends Annotation> kind) throws Exception {

@@ -12,7 +12,7 @@ import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** Share consumers of Apache Kafka's client, with the commands of workers.mjs. */
+/** Share consumers of Apache Kafka's client, with the commands of workers.ts. */
 public final class Workers {
     private final Map<String, KafkaShareConsumer<String, String>> consumers = new HashMap<>();
     private final Map<String, ConsumerRecord<String, String>> polled = new HashMap<>();

@@ -1,0 +1,25 @@
+/** Process statistics from Linux's /proc. */
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** Linux counts CPU time for /proc in hundredths of a second on every architecture (USER_HZ). */
+const MS_PER_TICK = 10;
+
+/** The user and system CPU time of all threads so far. */
+export function cpuMsOf(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  // Fields are counted after the command name, which may contain spaces.
+  const [user, system] = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(11, 13);
+  return (Number(user) + Number(system)) * MS_PER_TICK;
+}
+
+/** Resident memory: the current size, its peak, or the part without mapped files. NaN while the process is exiting. */
+export function memoryBytes(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon' = 'VmRSS'): number {
+  return Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024;
+}
+
+export const memoryMib: typeof memoryBytes = (pid, field) => memoryBytes(pid, field) / 2 ** 20;
+
+export const descriptorCount = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
