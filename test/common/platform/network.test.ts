@@ -1,5 +1,6 @@
 /** Verifies that the real and simulated networks agree on all behaviour that the broker relies on. */
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { Network, Socket } from '../../../src/common/platform/network/network.ts';
@@ -121,3 +122,21 @@ test.each(networks)(
     await written;
   },
 );
+
+// Only Linux lists the timers of its sockets.
+test.skipIf(process.platform !== 'linux').each([
+  ['plaintext', undefined],
+  ['TLS', { verifiesHostName: false }],
+])('an idle outbound %s connection sends a keepalive within a minute', async (_, tls) => {
+  const { client, server } = await connected({
+    ...nodeNetwork,
+    connect: (options, onConnect) => nodeNetwork.connect({ ...options, tls }, () => {}).once('connect', onConnect),
+  });
+  // The server never completes a TLS handshake.
+  client.on('error', () => {});
+  const port = server.remotePort!.toString(16).toUpperCase().padStart(4, '0');
+  // State 01 is "established", and timer 02 is the keepalive timer, in hundredths of a second.
+  const timer = new RegExp(`: 0100007F:${port} \\S+ 01 \\S+ 02:(\\w+)`);
+  const dueInSeconds = async () => Number(`0x${timer.exec(await readFile('/proc/net/tcp', 'utf8'))?.[1]}`) / 100;
+  await expect.poll(dueInSeconds).toBeLessThan(60);
+});

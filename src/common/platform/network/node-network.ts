@@ -10,6 +10,11 @@ import { onreadOptions } from './onread.ts';
 
 /** The accept queue length. It is Linux's default maximum, because all clients reconnect at once after a restart. */
 const BACKLOG = 4096;
+/**
+ * How long an outbound connection is idle before TCP probes it. Firewalls silently drop idle connections after a few
+ * minutes, and the next request would then wait for its timeout. The system's default is two hours.
+ */
+const KEEP_ALIVE_MS = 15_000;
 
 export const nodeNetwork: Network = {
   async lookup(host) {
@@ -48,11 +53,13 @@ export const nodeNetwork: Network = {
 
   connect({ host, port, tls, receiver }: ConnectOptions, onConnect: () => void): Socket {
     const onread = receiver === undefined ? {} : onreadOptions(receiver);
-    if (tls === undefined) return connect({ host, port, noDelay: true, ...onread }, onConnect);
     // Load TLS lazily, since most brokers make no outbound TLS connections.
-    const options = { ...tlsOptions(host, port, tls), ...onread };
-    const socket = process.getBuiltinModule('node:tls').connect(options, onConnect);
-    return socket.setNoDelay(true);
+    const socket =
+      tls === undefined
+        ? connect({ host, port, ...onread }, onConnect)
+        : process.getBuiltinModule('node:tls').connect({ ...tlsOptions(host, port, tls), ...onread }, onConnect);
+    // Wait for the connection, because Node creates a new handle for each address that it tries.
+    return socket.once('connect', () => socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS));
   },
 };
 
