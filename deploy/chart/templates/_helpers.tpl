@@ -92,6 +92,8 @@ listener.name.clients.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
 {{- if .Values.tls.secretName }}
 http.listeners=https://[::]:8082
 ssl.keystore.type=PEM
+ssl.keystore.location=/etc/samsa/tls/tls.crt
+ssl.key.location=/etc/samsa/tls/tls.key
 ssl.truststore.type=PEM
 ssl.truststore.location=/etc/samsa/tls/ca.crt
 listener.name.clients.ssl.client.auth={{ .Values.tls.clientAuth }}

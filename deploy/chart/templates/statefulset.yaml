@@ -89,10 +89,6 @@ spec:
             - { name: RACK_NODE_LABEL, value: {{ quote .Values.rack.label }} }
             {{- end }}
             {{- if $secret }}
-            - name: KAFKA_SSL_KEYSTORE_KEY
-              valueFrom: { secretKeyRef: { name: {{ quote $secret }}, key: tls.key } }
-            - name: KAFKA_SSL_KEYSTORE_CERTIFICATE_CHAIN
-              valueFrom: { secretKeyRef: { name: {{ quote $secret }}, key: tls.crt } }
             # With these, commands in the pod connect as the node.
             - { name: SAMSA_BOOTSTRAP_SERVER, value: '$(POD_NAME).{{ include "samsa.domain" . }}:9094' }
             - { name: SAMSA_COMMAND_CONFIG, value: /etc/samsa/nodes/client.properties }

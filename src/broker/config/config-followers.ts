@@ -7,7 +7,7 @@ export interface ConfigFollower {
    * use them.
    */
   check(settings: Settings): Promise<void>;
-  /** Called once the new settings have taken effect. */
+  /** Called once the new settings have taken effect, and when the TLS files that they name have changed. */
   altered(settings: Settings): void;
 }
 

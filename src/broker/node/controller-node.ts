@@ -12,7 +12,7 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import { type ConfigFollower, ConfigFollowers } from '../config/config-followers.ts';
+import type { ConfigFollower } from '../config/config-followers.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import { controllerDiskProblems } from '../health/disk-problems.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
@@ -26,21 +26,18 @@ import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
 export class ControllerNode {
   readonly #node: OpenNode;
   readonly #running: RunningParts;
-  readonly #configFollowers: ConfigFollowers;
 
-  private constructor(node: OpenNode, running: RunningParts, configFollowers: ConfigFollowers) {
+  private constructor(node: OpenNode, running: RunningParts) {
     this.#node = node;
     this.#running = running;
-    this.#configFollowers = configFollowers;
   }
 
   /** Starts the node, and resolves once the quorum has a leader. Rejects in the same cases as `Broker.start`. */
   static start(options: NodeOptions): Promise<ControllerNode> {
     return RunningParts.start(options.logger, async (running) => {
       const node = await openNode(options, running);
-      const configFollowers = new ConfigFollowers();
-      await followCertificates(node, configFollowers);
-      return new ControllerNode(node, running, configFollowers);
+      await followCertificates(node);
+      return new ControllerNode(node, running);
     });
   }
 
@@ -87,7 +84,7 @@ export class ControllerNode {
    * `follower.check`.
    */
   onConfigs(follower: ConfigFollower): () => void {
-    return this.#configFollowers.add(follower);
+    return this.#node.configFollowers.add(follower);
   }
 
   /** Returns a named logger for use by code that is not part of the node itself. */
@@ -119,6 +116,7 @@ export class ControllerNode {
     return [
       ...quorumProblems(parts.metadata.quorum),
       ...controllerDiskProblems(ports.diskSpaces),
+      ...parts.certificates.problems(),
       ...ports.limits.problems(),
     ];
   }
@@ -139,13 +137,9 @@ export class ControllerNode {
  * Watches for certificate changes made with `kafka-configs --bootstrap-controller … --entity-type brokers`, and uses
  * the new certificates for new connections.
  */
-function followCertificates({ ports, parts, tls, sockets }: OpenNode, followers: ConfigFollowers): Promise<void> {
-  const { view, nodeConnections } = ports;
+function followCertificates({ ports, parts, configFollowers }: OpenNode): Promise<void> {
   return parts.metadata.addListener(async (_, { configs }) => {
     if (![...configs.keys()].some((key) => configResource(key).type === ConfigResourceType.BROKER)) return;
-    const { settings } = view.current();
-    void tls?.reload(settings, (listener, changed) => sockets.updateTls(listener, changed));
-    followers.altered(settings);
-    void nodeConnections.reload();
+    configFollowers.altered(ports.view.current().settings);
   });
 }

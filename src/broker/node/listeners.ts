@@ -2,6 +2,7 @@
 
 import { SECURITY_PROTOCOLS } from '../../common/config/listeners.ts';
 import type { BoundListener } from '../../common/net/connection.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { SaslListener, SaslListenersOptions } from '../dispatch/sasl-listener.ts';
@@ -14,12 +15,13 @@ import type { ListenersTls } from '../security/listener-tls.ts';
  */
 export async function listenersTls(
   config: BrokerConfig,
+  clock: Clock,
   logger: Logger,
   expiry: CertificateExpiry,
 ): Promise<ListenersTls | null> {
   if (!config.listeners.some(({ securityProtocol }) => securityProtocol.endsWith('SSL'))) return null;
   const { ListenersTls } = await import('../security/listener-tls.ts');
-  return ListenersTls.load(config, logger, expiry);
+  return ListenersTls.load(config, clock, logger, expiry);
 }
 
 /** Sets up the SASL listeners. Returns an empty map, without importing the SASL code, if no listener uses SASL. */

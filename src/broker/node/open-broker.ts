@@ -12,7 +12,6 @@ import { RepeatedWarnings } from '../../common/platform/logging/repeated-warning
 import type { Tracing } from '../../common/platform/tracing.ts';
 import { excerptsBy } from '../../common/records/excerpt.ts';
 import { watchAutoBalance } from '../balancing/watch.ts';
-import { ConfigFollowers } from '../config/config-followers.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { idleWarnings } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
@@ -120,7 +119,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...peers,
     createInternalTopic: (name): Promise<void> => topics.ensureInternal(name),
   });
-  const configFollowers = openConfigFollowers(node);
+  const { configFollowers } = node;
   const topics = openTopicCreation(ports, member, coordinating.coordinators);
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
@@ -186,17 +185,6 @@ function openPeers(ports: BrokerPorts, { metadata, channel, life }: ClusterMembe
   return { producerIds, ownDispatcher, brokerClient };
 }
 
-function openConfigFollowers({ tls, sockets }: OpenNode): ConfigFollowers {
-  const configFollowers = new ConfigFollowers();
-  if (tls !== null) {
-    configFollowers.add({
-      check: (settings) => tls.validate(settings),
-      altered: (settings) => void tls.reload(settings, (listener, changed) => sockets.updateTls(listener, changed)),
-    });
-  }
-  return configFollowers;
-}
-
 function openTopicCreation(
   { config, clock, loggers }: BrokerPorts,
   { metadata, channel }: ClusterMember,
@@ -237,7 +225,6 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
     onBrokerConfigs: () => {
       sockets.updateLimits(connectionLimits(view.current()));
       parts.configFollowers.altered(view.current().settings);
-      void ports.nodeConnections.reload();
       warnOfIdle(view.alteredKeys());
     },
     onTopicConfigs: (topics) => {

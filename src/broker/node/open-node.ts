@@ -25,6 +25,7 @@ import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts
 import { type Executor, InlineExecutor } from '../../common/platform/workers/executor.ts';
 import { InlineSandbox, type Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { ConfigFollowers } from '../config/config-followers.ts';
 import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { AuditLog } from '../dispatch/audit-log.ts';
@@ -56,6 +57,7 @@ import { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { ListenersTls } from '../security/listener-tls.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import { watchTlsFiles } from '../security/tls-files.ts';
 import { DefaultExecutor } from './default-executor.ts';
 import type { NodeParts } from './handler-context.ts';
 import { listenersTls } from './listeners.ts';
@@ -110,6 +112,7 @@ export interface OpenNode {
   /** The APIs served on the controller listeners. */
   readonly controllers: NodeApis;
   readonly tls: ListenersTls | null;
+  readonly configFollowers: ConfigFollowers;
   readonly stats: RequestStats;
   readonly loopWatch: LoopWatch | null;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
@@ -207,7 +210,11 @@ export async function openNode(
   };
   const clientDispatcher = new DeferredDispatcher();
   const controllerDispatcher = new DeferredDispatcher();
-  const tls = await listenersTls(config, loggers.named('samsa.network'), certificates);
+  const configFollowers = new ConfigFollowers();
+  const settings = () => view.current().settings;
+  const reload = (): void => configFollowers.altered(settings());
+  running.add('TLS file checks', await watchTlsFiles(settings, reload, clock, loggers.named('samsa.network')));
+  const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates);
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
     buffers,
@@ -222,6 +229,14 @@ export async function openNode(
     addressThrottleMs: (ip) => quotas.connectionThrottleMs(ip),
     logger: loggers.named('samsa.network'),
     whereHttpIs: whereHttpIs(config),
+  });
+  // This precedes the wait for the quorum, which a node with an expired certificate cannot join until it is renewed.
+  configFollowers.add({
+    check: async (changed) => tls?.validate(changed),
+    altered: (changed) => {
+      void tls?.reload(changed, (listener, loaded) => sockets.updateTls(listener, loaded));
+      void nodeConnections.reload();
+    },
   });
   limits.watch('connections', () => ({
     used: sockets.connectionCount,
@@ -313,6 +328,7 @@ export async function openNode(
     clientDispatcher,
     controllers,
     tls,
+    configFollowers,
     stats,
     loopWatch,
     credentials,

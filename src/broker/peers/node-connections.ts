@@ -109,13 +109,13 @@ export class NodeConnections {
 
   /** Reloads the keystores and truststores. If one cannot be read, new connections keep using the previous version. */
   async reload(): Promise<void> {
-    for (const listener of this.#tls.keys()) {
+    for (const [listener, current] of this.#tls) {
       try {
-        const tls = await this.#loadTls(listener);
+        const tls = await this.#loadTls(listener, await current);
         this.#tls.set(listener, Promise.resolve(tls));
       } catch (err) {
         const { logger } = this.#options;
-        logger.error(
+        logger.warn(
           { listener, err },
           'the new certificates for connections to other nodes are invalid; keeping the previous ones',
         );
@@ -136,9 +136,10 @@ export class NodeConnections {
     return loading;
   }
 
-  async #loadTls(listener: string): Promise<ClientTls> {
+  async #loadTls(listener: string, replaced?: ClientTls): Promise<ClientTls> {
     const { nodeTls } = await import('../../common/security/client-tls.ts');
-    const tls = await nodeTls(this.#options.settings(), listener);
+    const { settings, ports } = this.#options;
+    const tls = await nodeTls(settings(), listener, { cert: replaced?.cert, nowMs: ports.clock.now() });
     if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
     return tls;
   }

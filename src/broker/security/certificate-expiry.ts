@@ -1,6 +1,6 @@
 /**
- * Tracks the expiry dates of the certificates in a node's keystores, and reports them in the log, as a metric, and to
- * `samsa doctor`.
+ * Tracks the expiry dates of the certificates in a node's keystores, and reports them in the log, as a metric, in
+ * health checks and to `samsa doctor`.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
@@ -15,7 +15,7 @@ const WARNING_PERIOD_MS = 30 * DAY_MS;
  * typically renew a certificate earlier, when a third of its lifetime remains.
  */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
-const ADVICE = "Renew it, then update the node's ssl.keystore.* configs or restart the node.";
+const ADVICE = 'Renew it. The node reloads a changed keystore file within a minute.';
 
 export interface TrackedCertificate {
   readonly listener: string;
@@ -61,6 +61,15 @@ export class CertificateExpiry {
   findings(): Finding[] {
     const nowMs = this.#clock.now();
     return this.#tracked().flatMap((each) => (nowMs < each.warnFromMs ? [] : [this.#finding(each, nowMs)]));
+  }
+
+  /** The messages omit the subjects, because `/health` is unauthenticated. */
+  problems(): string[] {
+    const expired = this.#tracked().filter(({ expiresMs }) => this.#clock.now() > expiresMs);
+    return expired.map(
+      ({ listener, expiresMs }) =>
+        `a certificate of listener ${listener} expired at ${new Date(expiresMs).toISOString()}. ${ADVICE}`,
+    );
   }
 
   close(): void {

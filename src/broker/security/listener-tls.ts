@@ -1,16 +1,17 @@
 /**
- * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and after each config
- * change. This module is imported only if there are TLS listeners.
+ * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and whenever a config or
+ * a file changes. This module is imported only if there are TLS listeners.
  */
 
-import { X509Certificate } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ListenerTls } from '../../common/platform/network/tls-front.ts';
 import { subjectName } from '../../common/security/distinguished-name.ts';
+import { checkNotExpired, checkSameNames } from '../../common/security/renewal.ts';
 import { listenerTls, principalMapper, warnOfOldCertificates } from '../../common/security/server-tls.ts';
 import { sslConfig } from '../../common/security/ssl-config.ts';
 import type { SslPrincipalMapper } from '../../common/security/ssl-principal-mapper.ts';
@@ -26,12 +27,14 @@ interface Listener {
 
 export class ListenersTls {
   readonly #listeners: readonly Listener[];
+  readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #expiry: CertificateExpiry;
   /** Runs reloads one at a time, so that the most recent config change is the one that takes effect. */
   readonly #reloads = new Mutex();
 
-  private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
+  private constructor(listeners: readonly Listener[], clock: Clock, logger: Logger, expiry: CertificateExpiry) {
+    this.#clock = clock;
     this.#expiry = expiry;
     this.#listeners = listeners;
     this.#logger = logger;
@@ -40,6 +43,7 @@ export class ListenersTls {
   /** Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid. */
   static async load(
     { listeners, settings }: BrokerConfig,
+    clock: Clock,
     logger: Logger,
     expiry: CertificateExpiry,
   ): Promise<ListenersTls> {
@@ -53,7 +57,7 @@ export class ListenersTls {
       expiry.track(name, current.cert);
       loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
     }
-    return new ListenersTls(loaded, logger, expiry);
+    return new ListenersTls(loaded, clock, logger, expiry);
   }
 
   get current(): ReadonlyMap<string, ListenerTls> {
@@ -75,7 +79,7 @@ export class ListenersTls {
   async validate(settings: Settings): Promise<void> {
     for (const listener of this.#listeners) {
       try {
-        await changed(listener, settings);
+        await changed(listener, settings, this.#clock.now());
       } catch (cause) {
         if (!(cause instanceof ConfigError)) throw cause;
         const message = `Validation of dynamic config update of SSLFactory failed: ${cause.message}`;
@@ -93,7 +97,7 @@ export class ListenersTls {
       for (const listener of this.#listeners) {
         const { name } = listener;
         try {
-          const tls = await changed(listener, settings);
+          const tls = await changed(listener, settings, this.#clock.now());
           if (JSON.stringify(tls) === JSON.stringify(listener.current)) continue;
           listener.current = tls;
           warnOfOldCertificates(this.#logger, name, tls);
@@ -101,7 +105,7 @@ export class ListenersTls {
           onChange(name, tls);
           this.#logger.info({ listener: name }, 'reloaded the listener certificates');
         } catch (err) {
-          this.#logger.error(
+          this.#logger.warn(
             { listener: name, err },
             'the new listener certificates are invalid; keeping the previous ones',
           );
@@ -112,26 +116,13 @@ export class ListenersTls {
 }
 
 /** Loads a listener's new TLS configuration. Throws `ConfigError` if it is invalid or cannot be applied at runtime. */
-async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
+async function changed({ name, isSasl, current }: Listener, settings: Settings, nowMs: number): Promise<ListenerTls> {
   const ssl = sslConfig(settings, name, isSasl);
   const tls = await listenerTls(name, ssl);
   if (current.ca === undefined && tls.ca !== undefined) {
     throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
   }
-  const [before, after] = [new X509Certificate(current.cert), new X509Certificate(tls.cert)];
-  const [oldName, newName] = [subjectName(before.raw), subjectName(after.raw)];
-  if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
-    throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
-  }
-  const kept = alternativeNames(after);
-  if (!ssl.allowSanChanges && alternativeNames(before).some((each) => !kept.includes(each))) {
-    throw new ConfigError(
-      `Keystore SubjectAltNames do not match: existing={SAN=${before.subjectAltName ?? ''}}, new={SAN=${after.subjectAltName ?? ''}}`,
-    );
-  }
+  checkSameNames(current.cert, tls.cert, ssl);
+  checkNotExpired(current.cert, tls.cert, nowMs);
   return tls;
-}
-
-function alternativeNames({ subjectAltName }: X509Certificate): string[] {
-  return subjectAltName === undefined ? [] : subjectAltName.split(', ');
 }

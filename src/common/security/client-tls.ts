@@ -5,6 +5,7 @@ import { Settings } from '../config/settings.ts';
 import type { ClientTls, TlsVersion } from '../platform/network/network.ts';
 import { availableCiphers, checkTls, type ListenerTls } from '../platform/network/tls-front.ts';
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
+import { checkNotExpired, checkSameNames } from './renewal.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';
 
 /** The supported TLS versions, oldest first. Earlier versions are disabled, as they are in Java. */
@@ -14,9 +15,20 @@ const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
  * Returns the TLS settings for connecting to another node. As in Kafka, a node presents the certificate of its own
  * listener and uses that listener's truststore. A node without a keystore presents no certificate, which the peer
  * accepts unless it has `ssl.client.auth=required`. Rejects with `ConfigError` if the settings are invalid.
+ * @param renewal has the certificate in use, which is replaced only if a listener would accept the new one
  */
-export async function nodeTls(settings: Settings, listener: string): Promise<ClientTls> {
-  return clientTls(sslConfig(settings, listener));
+export async function nodeTls(
+  settings: Settings,
+  listener: string,
+  renewal?: { readonly cert: string | undefined; readonly nowMs: number },
+): Promise<ClientTls> {
+  const ssl = sslConfig(settings, listener);
+  const tls = await clientTls(ssl);
+  if (renewal?.cert !== undefined && tls.cert !== undefined) {
+    checkSameNames(renewal.cert, tls.cert, ssl);
+    checkNotExpired(renewal.cert, tls.cert, renewal.nowMs);
+  }
+  return tls;
 }
 
 /**

@@ -2,9 +2,10 @@
  * Reads certificates and keys from the `ssl.keystore.*` and `ssl.truststore.*` configs, and converts them to PEM for
  * Node.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { ConfigError } from '../config/config-error.ts';
+import type { Settings } from '../config/settings.ts';
 import { whyUnreadable } from '../platform/files/disk-advice.ts';
 import type { KeyStoreConfig, SslConfig } from './ssl-config.ts';
 
@@ -31,7 +32,7 @@ export async function tlsIdentity({ keystore, prefix }: Pick<SslConfig, 'keystor
     );
   }
   const identity =
-    keystore.type === 'PEM' ? await pemIdentity(key, keystore) : await javaIdentity(`${key}.location`, keystore);
+    keystore.type === 'PEM' ? await pemIdentity(prefix, keystore) : await javaIdentity(`${key}.location`, keystore);
   checkIdentity(key, identity);
   return identity;
 }
@@ -65,6 +66,16 @@ export async function trustedCertificates({
   return found;
 }
 
+const FILE_KEY = /(^|\.)ssl\.(keystore|truststore|key)\.location$/;
+
+/** A hash of the contents of all configured stores. An unreadable file counts as empty; loading it gives the reason. */
+export async function storeFingerprint({ originals }: Settings): Promise<string> {
+  const hash = createHash('sha256');
+  const paths = new Set([...originals].flatMap(([key, path]) => (FILE_KEY.test(key) ? path.trim() : [])));
+  for (const path of paths) hash.update(await readFile(path).catch(() => ''));
+  return hash.digest('hex');
+}
+
 function checkTogether(key: string, { type, location, password, certificates, key: own }: KeyStoreConfig): void {
   if ((own === null) !== (certificates === null)) {
     throw new ConfigError(`${key}.key and ${key}.certificate.chain must be set together.`);
@@ -84,11 +95,18 @@ function checkTogether(key: string, { type, location, password, certificates, ke
   }
 }
 
-async function pemIdentity(key: string, { location, certificates, key: own, keyPassword }: KeyStoreConfig) {
+async function pemIdentity(prefix: string, keystore: KeyStoreConfig) {
+  const { location, keyLocation, certificates, key: own, keyPassword } = keystore;
   const passphrase = keyPassword === null ? {} : { passphrase: keyPassword };
   if (location === null) return { cert: certificates!, key: own!, ...passphrase };
-  const pem = (await read(`${key}.location`, location)).toString();
-  return { cert: pem, key: pem, ...passphrase };
+  const pem = (await read(`${prefix}ssl.keystore.location`, location)).toString();
+  if (pem.includes('PRIVATE KEY-----')) return { cert: pem, key: pem, ...passphrase };
+  if (keyLocation === null) {
+    throw new ConfigError(
+      `${prefix}ssl.keystore.location=${location} holds no private key; add it to the file, or set ssl.key.location.`,
+    );
+  }
+  return { cert: pem, key: (await read(`${prefix}ssl.key.location`, keyLocation)).toString(), ...passphrase };
 }
 
 async function javaIdentity(key: string, { type, location, password, keyPassword }: KeyStoreConfig) {
@@ -108,6 +126,9 @@ function checkType(key: string, type: string): void {
 function pemCertificates(key: string, pem: string): string[] {
   const found = pem.match(PEM_CERTIFICATE) ?? [];
   if (found.length === 0) throw new ConfigError(`${key} contains no PEM certificate.`);
+  if (pem.lastIndexOf('-----BEGIN CERTIFICATE-----') > pem.lastIndexOf('-----END CERTIFICATE-----')) {
+    throw new ConfigError(`${key} ends in an incomplete PEM certificate.`);
+  }
   return found;
 }
 

@@ -17,6 +17,8 @@ export interface StoreConfig {
 export interface KeyStoreConfig extends StoreConfig {
   /** The inline private key in PEM format. */
   readonly key: string | null;
+  /** The file with the private key, if a PEM keystore has only certificates. */
+  readonly keyLocation: string | null;
   readonly keyPassword: string | null;
 }
 
@@ -72,6 +74,7 @@ export function sslConfig(settings: Settings, listener: string | null, isSasl = 
       password: text('ssl.keystore.password'),
       certificates: text('ssl.keystore.certificate.chain'),
       key: text('ssl.keystore.key'),
+      keyLocation: text('ssl.key.location'),
       keyPassword: text('ssl.key.password'),
     },
     truststore: {

@@ -169,11 +169,14 @@ test('the host name must match the certificate, unless ssl.endpoint.identificati
   onTestFinished(() => connection.close());
 });
 
-test('new connections use updated certificates, unless they cannot be read', async () => {
+test('new connections use updated certificates, unless they cannot be read or change the principal', async () => {
   const { connections, current } = connectionsWith(ssl(one, ca.cert));
   const shown = async () => new X509Certificate((await connections.configOf('NODES', CLIENT)).tls!.cert!).subject;
   expect(await shown()).toBe('CN=one');
   current.settings = current.settings.with(new Map(Object.entries(ssl(two, ca.cert))));
+  await connections.reload();
+  expect(await shown()).toBe('CN=one');
+  current.settings = current.settings.with(new Map([['ssl.allow.dn.changes', 'true']]));
   await connections.reload();
   expect(await shown()).toBe('CN=two');
   current.settings = current.settings.with(new Map([['listener.name.nodes.ssl.keystore.key', 'no key']]));

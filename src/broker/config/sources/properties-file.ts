@@ -15,7 +15,7 @@ export interface PropertiesFile {
   readonly warnings: readonly string[];
 }
 
-const PATH_KEY = /^(?:.*\.)?(?:log\.dirs?|metadata\.log\.dir|ssl\.(?:keystore|truststore)\.location)$/;
+const PATH_KEY = /^(?:.*\.)?(?:log\.dirs?|metadata\.log\.dir|ssl\.(?:keystore|truststore|key)\.location)$/;
 /** The byte order mark, which some Windows editors write at the start of UTF-8 files. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
 const UTF_8 = new TextDecoder('utf-8', { fatal: true });

@@ -434,4 +434,10 @@ export const samsaKeys = {
     importance: 'LOW',
     description: 'The topic that stores schemas.',
   },
+  // The name is librdkafka's.
+  'ssl.key.location': {
+    type: 'STRING',
+    default: null,
+    description: 'The file with the private key, if the PEM file in `ssl.keystore.location` has only certificates.',
+  },
 } as const satisfies Record<string, ConfigKey & { description: string }>;

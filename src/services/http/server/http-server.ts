@@ -124,7 +124,7 @@ export class HttpServer {
     const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
-    const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
+    const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, clock, logger }) : null;
     const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
     const poolClientOf = (request: FastifyRequest): string =>
       poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);

@@ -1,6 +1,6 @@
 /**
  * Provides TLS for `https://` listeners, configured by `listener.name.https.ssl.*` or `ssl.*`. Certificates are read at
- * startup and after each config change. This module is loaded only if an HTTPS listener is configured.
+ * startup and whenever a config or a file changes. This module is loaded only if an HTTPS listener is configured.
  */
 
 import type { ServerOptions } from 'node:https';
@@ -11,10 +11,12 @@ import { Mutex } from '../../../common/async/mutex.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
 import { subjectName } from '../../../common/security/distinguished-name.ts';
 import { ANONYMOUS, type Principal } from '../../../common/security/principal.ts';
+import { checkNotExpired } from '../../../common/security/renewal.ts';
 import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../common/security/server-tls.ts';
 import { type SslConfig, sslConfig } from '../../../common/security/ssl-config.ts';
 import type { SslPrincipalMapper } from '../../../common/security/ssl-principal-mapper.ts';
@@ -24,6 +26,7 @@ const NAME = 'https';
 export interface HttpsOptions {
   readonly config: ServiceConfig;
   readonly broker: Pick<NodeFacade, 'settings' | 'onConfigs' | 'trackCertificate'>;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -83,7 +86,7 @@ export class Https {
   }
 
   /**
-   * Reloads the servers' certificate after each config change, until the returned function is called. A config change
+   * Reloads the servers' certificate after each change, until the returned function is called. A config change
    * that specifies an invalid certificate is rejected. If a certificate file becomes invalid later, the previous
    * certificate stays in use.
    */
@@ -107,8 +110,11 @@ export class Https {
   }
 
   /** Loads the new TLS settings but keeps the current `ssl.client.auth`, which a running server cannot change. */
-  #changed(settings: Settings): Promise<ListenerTls> {
-    return listenerTls(NAME, { ...httpsConfig(settings, this.#options.config), clientAuth: this.#current.clientAuth });
+  async #changed(settings: Settings): Promise<ListenerTls> {
+    const { config, clock } = this.#options;
+    const tls = await listenerTls(NAME, { ...httpsConfig(settings, config), clientAuth: this.#current.clientAuth });
+    checkNotExpired(this.#current.cert, tls.cert, clock.now());
+    return tls;
   }
 
   async #reload(settings: Settings, servers: readonly FastifyInstance['server'][]): Promise<void> {
@@ -125,7 +131,7 @@ export class Https {
       }
       logger.info({}, 'reloaded the HTTPS certificate');
     } catch (err) {
-      logger.error({ err }, 'the new HTTPS certificate is invalid; keeping the previous one');
+      logger.warn({ err }, 'the new HTTPS certificate is invalid; keeping the previous one');
     }
   }
 }

@@ -1,0 +1,32 @@
+/** Decides whether a certificate may replace the one that a running node uses. Both are in PEM format. */
+import { X509Certificate } from 'node:crypto';
+import { ConfigError } from '../config/config-error.ts';
+import { subjectName } from './distinguished-name.ts';
+import type { SslConfig } from './ssl-config.ts';
+
+/** Throws `ConfigError` if an expired certificate would replace a valid one. */
+export function checkNotExpired(current: string, next: string, nowMs: number): void {
+  const { validTo } = new X509Certificate(next);
+  if (Date.parse(validTo) < nowMs && nowMs <= Date.parse(new X509Certificate(current).validTo)) {
+    throw new ConfigError(`The new certificate expired on ${validTo}.`);
+  }
+}
+
+/** Throws `ConfigError` if the node's principal would change or one of its host names would be dropped, as Kafka does. */
+export function checkSameNames(current: string, next: string, ssl: SslConfig): void {
+  const [before, after] = [new X509Certificate(current), new X509Certificate(next)];
+  const [oldName, newName] = [subjectName(before.raw), subjectName(after.raw)];
+  if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
+    throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
+  }
+  const kept = alternativeNames(after);
+  if (!ssl.allowSanChanges && alternativeNames(before).some((each) => !kept.includes(each))) {
+    throw new ConfigError(
+      `Keystore SubjectAltNames do not match: existing={SAN=${before.subjectAltName ?? ''}}, new={SAN=${after.subjectAltName ?? ''}}`,
+    );
+  }
+}
+
+function alternativeNames({ subjectAltName }: X509Certificate): string[] {
+  return subjectAltName === undefined ? [] : subjectAltName.split(', ');
+}
