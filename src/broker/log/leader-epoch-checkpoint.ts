@@ -43,7 +43,7 @@ export class LeaderEpochCheckpoint {
   ): Promise<void> {
     const text = this.pending(logEndOffset);
     if (text === undefined) return;
-    this.#written = text;
     await replace(`${this.#storage.directory}/${LEADER_EPOCH_CHECKPOINT}`, text);
+    this.#written = text;
   }
 }

@@ -1,8 +1,9 @@
 /**
  * Loads a log from its directory. After a clean shutdown nothing is scanned: the log end offset is read from the tail
  * of the last segment. After a crash, all batches from the segment containing the recovery point onward are validated,
- * the log is truncated after the last valid one, and indexes, leader epochs and producer state are rebuilt. The
- * table in `recovery/decision.ts` handles each fault. Kafka's `LogLoader`.
+ * except for those that a `SegmentCheckpoint` covers. The log is truncated after the last valid one, and indexes, leader
+ * epochs and producer state are rebuilt. The table in `recovery/decision.ts` handles each fault.
+ * Kafka's `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -18,6 +19,7 @@ import {
   LEADER_EPOCH_CHECKPOINT,
   offsetOfFile,
   offsetOfHole,
+  SEGMENT_CHECKPOINT,
   type SegmentSuffix,
   segmentFileName,
 } from './directories/file-names.ts';
@@ -37,6 +39,7 @@ import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { type SegmentPart, salvage } from './recovery/salvage.ts';
+import { readCheckpoint, removeCheckpoint, type SegmentCheckpoint } from './recovery/segment-checkpoint.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { IndexCache } from './segments/index-cache.ts';
 import { OpenFiles } from './segments/open-files.ts';
@@ -226,8 +229,10 @@ class LogLoader {
 
   async #list(): Promise<void> {
     let names = this.#listNames();
-    if (this.#options.manifest === 'outdated') await this.#manifest?.discard(names);
-    else this.#manifest?.load(names, this.#logger);
+    if (this.#options.manifest === 'outdated') {
+      await this.#manifest?.discard(names);
+      await removeCheckpoint(this.#storage);
+    } else this.#manifest?.load(names, this.#logger);
     if (await completeSwap(this.#storage, names, this.#manifest, this.#logger)) names = this.#listNames();
     this.#names = names;
     const withTransactions = new IntegerSet();
@@ -456,6 +461,7 @@ class LogLoader {
   }
 
   async #startAt(offset: number): Promise<number> {
+    if (this.#names.includes(SEGMENT_CHECKPOINT)) await removeCheckpoint(this.#storage);
     const segment = new Segment({ storage: this.#storage, baseOffset: offset, createdMs: this.#options.clock.now() });
     this.#segments.set(offset, segment);
     if (offset > 0) {
@@ -527,8 +533,10 @@ class LogLoader {
     if (totalBytes > 0) {
       this.#logger.debug({ recoveryPoint, segments: unflushed.length, bytes: totalBytes }, 'checking the log');
     }
+    const checkpoint = await this.#checkpointFor(unflushed);
+    if (checkpoint !== undefined) this.#producers.reset(checkpoint.end.offset, checkpoint.producers);
     // Starting at the first segment needs no replay.
-    if (!(await this.#loadProducers(firstBase)) && from > 0) return this.#recover(0);
+    else if (!(await this.#loadProducers(firstBase)) && from > 0) return this.#recover(0);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
@@ -552,11 +560,11 @@ class LogLoader {
         // If the log start offset were lost, the gap would pass for one that compaction has left.
         await this.#removeSegmentsBelow(segment.baseOffset);
       }
-      if (this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
+      if (checkpoint === undefined && this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
         await this.#loadProducers(segment.baseOffset);
       }
       this.#producers.advanceTo(segment.baseOffset);
-      const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);
+      const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset, checkpoint);
       nextOffset = recovered.nextOffset;
       if (recovered.isCut) break;
     }
@@ -571,7 +579,20 @@ class LogLoader {
     return nextOffset;
   }
 
-  async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
+  /**
+   * Returns the checkpoint if an ordinary crash has left only the last segment to validate. Otherwise removes it,
+   * because recovery may change the batches that it covers.
+   */
+  async #checkpointFor(segments: readonly Segment[]): Promise<SegmentCheckpoint | undefined> {
+    if (!this.#names.includes(SEGMENT_CHECKPOINT)) return undefined;
+    const isOrdinary = segments.length === 1 && !this.#options.wasCleanlyClosed && this.#areEpochsWhole;
+    const found = isOrdinary ? await readCheckpoint(this.#storage, segments[0]!) : undefined;
+    if (found !== undefined && found.end.leaderEpoch === this.#epochBefore(found.end.offset)) return found;
+    await removeCheckpoint(this.#storage);
+    return undefined;
+  }
+
+  async #recoverSegment(segment: Segment, limit: number | undefined, checkpoint?: SegmentCheckpoint): Promise<{ nextOffset: number; isCut: boolean }> {
     const { clock, config, wasCleanlyClosed } = this.#options;
     // Only a clean shutdown records where the log ended. After a crash, a truncation may explain any gap.
     const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0;
@@ -582,6 +603,7 @@ class LogLoader {
       limit,
       gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       flushedOffset: this.#recoveryPoint,
+      checkpoint,
       logger: this.#logger,
       producers: this.#producers,
       epochs: this.#epochs,

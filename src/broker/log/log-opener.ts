@@ -150,6 +150,7 @@ export class LogOpener {
       timeBudget: this.#timeBudget,
       preparedMemory: this.#preparedMemory,
       isNew,
+      minCheckpointBytes: this.#options.minCheckpointBytes,
       recoveryPoint: home.recoveryPoint(topicPartition),
       logStartOffset: home.logStart(topicPartition),
       wasCleanlyClosed: home.wasCleanlyClosed,

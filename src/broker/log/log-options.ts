@@ -70,6 +70,8 @@ export interface LogOptions {
   readonly onMissingHead?: () => void;
   /** The total size of the missing oldest segments of all logs in the log directory. */
   readonly missingBytesOnDisk?: () => number;
+  /** The size from which the active segment gets a `SegmentCheckpoint`. */
+  readonly minCheckpointBytes?: number | undefined;
   /** True if the log's directory has just been created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

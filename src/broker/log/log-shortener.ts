@@ -9,6 +9,7 @@ import type { LogConfig } from './log-config.ts';
 import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
+import { removeCheckpoint } from './recovery/segment-checkpoint.ts';
 import type { LocalStart } from './remote-part.ts';
 import { type RetentionBounds, segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
@@ -54,7 +55,13 @@ export class LogShortener {
       }
     } catch (cause) {
       if (!(cause instanceof KafkaError)) throw cause;
-      if (segment === log.active) throw needsRecovery(cause);
+      if (segment === log.active) {
+        await log.withFlushLock('truncate', async () => {
+          // Startup would skip the corrupt batch if a checkpoint covered it.
+          await removeCheckpoint(log.storage);
+          throw needsRecovery(cause);
+        });
+      }
       this.#options.onCorruption?.(offset, offset + 1);
       throw cause;
     }
@@ -149,6 +156,7 @@ export class LogShortener {
       await log.leaveJournal();
       // A concurrent flush would report the removed records as durable.
       await log.withFlushLock('truncate', async () => {
+        await removeCheckpoint(log.storage);
         // The recovery point must be below the end of the new last segment, whose index files will contain stale
         // entries.
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));

@@ -17,6 +17,7 @@ import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { encodeProducerSnapshot, producerSnapshotBytes } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
+import { isOutOfSpace } from './directories/disk-space.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import { JournaledSegment } from './journal/journaled-segment.ts';
 import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
@@ -282,6 +283,10 @@ export class LogState {
   /** Notes that a truncation to `to` keeps only the batches below `from`. */
   endsInGap(from: number, to: number): void {
     this.#gapAtEnd = from < to ? { from, to } : undefined;
+  }
+
+  get isEndInGap(): boolean {
+    return this.#gapAtEnd?.to === this.#logEndOffset;
   }
 
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
@@ -574,6 +579,18 @@ export class LogState {
     return this.withFlushLock('flush', () => this.#flushNow(Math.min(offset, this.#logEndOffset)));
   }
 
+  /** Flushes the log. If the leader epochs do not fit on the disk, the log stays online with its old recovery point. */
+  flushUnlessFull(): Promise<void> {
+    return this.withFlushLock('flush', async () => {
+      const end = this.#logEndOffset;
+      await this.#syncBelow(end);
+      await this.#syncNames();
+      await this.#completeFlush(end).catch((error: unknown) => {
+        if (!isOutOfSpace(error)) throw error;
+      });
+    });
+  }
+
   /**
    * Makes the staged batches durable, through the journal if possible.
    * @param writing the pending write of these batches to the active segment, or undefined if it has already completed
@@ -678,6 +695,11 @@ export class LogState {
   async #flushNow(end: number): Promise<void> {
     await this.#syncBelow(end);
     await this.#syncNames();
+    await this.#completeFlush(end);
+  }
+
+  /** Stores the leader epochs of the flushed records, and then advances the recovery point. */
+  async #completeFlush(end: number): Promise<void> {
     await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
       // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
       if (this.manifest.lacksStart) await this.manifest.save();

@@ -20,6 +20,7 @@ import {
 import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
+import { BackgroundFlush } from './background-flush.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { EpochEntry } from './directories/checkpoint-file.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
@@ -33,6 +34,7 @@ import { LogShortener } from './log-shortener.ts';
 import { LogState } from './log-state.ts';
 import type { MissingRange } from './missing-head.ts';
 import type { Holes } from './recovery/holes.ts';
+import { isIntact } from './recovery/segment-scan.ts';
 import type { Segment } from './segments/segment.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
 import { type Exclusive, WorkQueue } from './work-queue.ts';
@@ -52,6 +54,7 @@ export class Log {
   readonly compactable: CompactableLog;
   readonly tiered: TieredLog;
   readonly discarded: DiscardedRecords;
+  readonly backgroundFlush: BackgroundFlush;
   /** Whether startup found corruption. The replica then cannot be considered in sync, even after a clean shutdown. */
   readonly hasLostRecords: boolean;
   /** Whether startup has flushed what it rewrote, so that a new recovery point saves the next one that work. */
@@ -108,6 +111,7 @@ export class Log {
       (...late) => this.#prepare(...late, true),
       this.#queue,
     );
+    this.backgroundFlush = new BackgroundFlush(this.#state, options, (run) => this.#alone('checkpoint', run));
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
   }
@@ -522,6 +526,21 @@ export class Log {
   /** Requests background verification and repair of the segments that contain the offsets `[from, to)`. */
   reportCorruption(from: number, to = from + 1): void {
     this.#options.onCorruption?.(from, to);
+  }
+
+  /**
+   * Reads the active segment, and reports it if it is corrupt.
+   * @param scanned called with the size of each chunk; it may wait, or throw to end the scan
+   */
+  async verifyActive(scanned: (bytes: number) => Promise<void>): Promise<void> {
+    const { active, truncations, logEndOffset } = this.#state;
+    const isCurrent = (): boolean => !this.isClosed && this.#state.active === active && this.truncations === truncations;
+    const isValid = await isIntact(active, async (bytes) => {
+      await scanned(bytes);
+      // The file may have been closed or removed during the pause.
+      if (!isCurrent()) throw this.#state.refusal();
+    });
+    if (!isValid && isCurrent()) this.reportCorruption(active.baseOffset, logEndOffset);
   }
 
   /** Whether the log is open and still contains the given sealed segment. */

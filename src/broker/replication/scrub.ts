@@ -1,5 +1,5 @@
 /**
- * Slowly reads all sealed segments in the background to detect disk corruption while an intact copy still exists
+ * Slowly reads all segments in the background to detect disk corruption while an intact copy still exists
  * elsewhere. If a reader finds a corrupt batch, that segment is verified immediately (ADR 0087).
  */
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -129,6 +129,13 @@ export class Scrub {
       if (sealed.nextOffset > partition.log.highWatermark) continue;
       await repair.verify(partition, sealed, signal, pace).catch((err) => {
         if (!signal.aborted) logger.error({ err, segment: sealed.segment.path('.log') }, 'failed to scrub a segment');
+      });
+    }
+    // Recovery skips the checkpointed part of an active segment, so nothing else would verify it (ADR 0221).
+    for (const { log, name } of [...replicas.all()]) {
+      if (signal.aborted || log.isClosed) continue;
+      await log.verifyActive(pace).catch((err) => {
+        if (!signal.aborted) logger.error({ err, log: name }, 'failed to scrub the active segment');
       });
     }
   }

@@ -20,7 +20,15 @@ export interface StoppedReplica {
   readonly isRebooted: boolean;
 }
 
-const DERIVED = [/\.index$/, /\.timeindex$/, /\.txnindex$/, /\.snapshot$/, /^leader-epoch/, /^partition\.metadata$/];
+const DERIVED = [
+  /\.index$/,
+  /\.timeindex$/,
+  /\.txnindex$/,
+  /\.snapshot$/,
+  /^leader-epoch/,
+  /^\.samsa-checkpoint$/,
+  /^partition\.metadata$/,
+];
 
 /**
  * Makes a few random changes. Returns the offsets that may be lost, if any.
@@ -182,6 +190,9 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
       if (baseOffsetOf(snapshot) > from) await disk.remove(`${directory}/${snapshot}`);
     }
   } else if (!isLast || damage === 'payload') await disk.remove(path.replace(/\.log$/, '.index'));
+  // In the same way, startup validates all of the active segment only if it has no checkpoint.
+  if (next === undefined && damage !== 'lose' && damage !== 'shorten')
+    await disk.remove(`${directory}/.samsa-checkpoint`);
   // The limits are those of docs/storage.md.
   const baseOffset = Number.parseInt(name, 10);
   const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));

@@ -244,6 +244,7 @@ class Replica extends World {
     return LogManager.open({
       ...{ ...this.#ports, dirs: LOG_DIRS, logger: loggerOf(this), cleaner: () => CLEANER },
       ...{ offsetCheckpointIntervalMs: NEVER_MS, highWatermarkCheckpointIntervalMs: NEVER_MS },
+      minCheckpointBytes: 1,
       directoryIds: new Map(LOG_DIRS.map((path) => [path, path])),
       configFor: () => this.#currentConfig,
       topicName: (topicId) => (isCurrent(topicId) ? PLACE.topic : undefined),
@@ -340,6 +341,7 @@ class Replica extends World {
       [1, 'truncate after bit rot', () => this.#truncateAfterRot()],
       [1, 'compact after bit rot', () => this.#compactAfterRot()],
       [1, 'delete segments by hand', () => this.#deleteByHand()],
+      [3, 'flush in the background', () => this.#flushInBackground()],
     ] as const;
     const [, name, run] = this.pick(
       operations.flatMap((each, at) =>
@@ -375,6 +377,15 @@ class Replica extends World {
   async #flush(): Promise<void> {
     await this.#onLog((log) => log.flush());
     this.#model.flushedTo = this.#model.writtenTo;
+  }
+
+  /** Half of these flushes overlap the next operations. */
+  async #flushInBackground(): Promise<void> {
+    const log = this.#log;
+    const flushing = log.backgroundFlush.run().catch((failure: unknown) => {
+      if (!log.isClosed && this.#fault === undefined) this.fail(failure);
+    });
+    if (this.chance(0.5)) await flushing.then(() => this.#logs.checkpointOffsets());
   }
 
   /** Returns the end of one of the last batches. */

@@ -288,7 +288,7 @@ describe('background scrubbing', () => {
     expect(await scrubbedAfter(9 * MINUTE_MS)).toBe(0);
     // At this rate limit, scrubbing one segment takes 54 seconds.
     expect(await scrubbedAfter(1.5 * MINUTE_MS)).toBe(1);
-    expect(await scrubbedAfter(20 * MINUTE_MS)).toBe(4);
+    expect(await scrubbedAfter(20 * MINUTE_MS)).toBe(17 / 4);
   });
 });
 
@@ -307,4 +307,15 @@ describe('a segment that the disk cannot read', () => {
     expect(await findings(world)).toContain(finding.replace('%d', String(leader.id)));
     expect(bytesOn(leader)).toEqual(original);
   });
+});
+
+it('the scrub repairs the active segment, and leaves an intact one active', async () => {
+  const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED });
+  await world.write(4);
+  const leader = world.leader();
+  const original = bytesOn(leader);
+  await rot(world, leader, inValue(1));
+  await world.run(11 * MINUTE_MS);
+  expect(bytesOn(leader).equals(original)).toBe(true);
+  expect(world.node(3 - leader.id).broker.replicas.find(TOPIC, 0)?.log.segmentCount).toBe(1);
 });

@@ -15,6 +15,7 @@ export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
 export const MANIFEST = '.samsa-manifest';
 export const OUTDATED_MANIFEST = `${MANIFEST}.outdated`;
+export const SEGMENT_CHECKPOINT = '.samsa-checkpoint';
 /** An empty file that marks the salvage files in its directory as possibly holding acknowledged records. */
 export const LOSS_MARKER = '.samsa-loss';
 export const LOG_INVENTORY = '.samsa-logs';

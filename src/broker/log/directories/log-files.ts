@@ -15,6 +15,7 @@ import {
   OUTDATED_MANIFEST,
   offsetOfHole,
   PARTITION_METADATA,
+  SEGMENT_CHECKPOINT,
 } from './file-names.ts';
 
 const SEGMENT_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.(cleaned|swap|deleted))*$/;
@@ -28,6 +29,7 @@ const STATE_FILES: ReadonlySet<string> = new Set([
   MANIFEST,
   OUTDATED_MANIFEST,
   LOSS_MARKER,
+  SEGMENT_CHECKPOINT,
   'quorum-state',
 ]);
 

@@ -54,6 +54,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * directories.
    */
   readonly recoveryParallelism?: number;
+  /** See `LogOptions.minCheckpointBytes`. */
+  readonly minCheckpointBytes?: number;
   /** The pool of buffers that hold recently appended batches in memory. */
   readonly buffers?: BufferPool;
   /**

@@ -7,6 +7,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { logList } from '../../../common/platform/logging/log-list.ts';
@@ -55,6 +56,8 @@ const TRIM_INTERVAL_MS = 10_000;
  * file for up to this long after the operator has deleted it.
  */
 const DISCARDED_CHECK_INTERVAL_MS = 10_000;
+/** The most logs that one background flush covers. Their pauses add up to half of its interval. */
+const MAX_BACKGROUND_FLUSHES = 1000;
 
 export class LogManager {
   /** The future logs of partitions that are being moved to another log directory. */
@@ -71,9 +74,9 @@ export class LogManager {
   readonly #remover: LogRemover;
   readonly #tasks: BackgroundTasks;
   readonly #cleaner: LogCleaner | undefined;
+  readonly #closing = new AbortController();
   #onCorruption: CorruptionListener = () => {};
   #metadataOffset: number | undefined;
-  #isClosed = false;
 
   /** Loads all logs. Recovery is skipped after a clean shutdown. */
   static async open(options: LogManagerOptions): Promise<LogManager> {
@@ -290,7 +293,7 @@ export class LogManager {
 
   /** Creates a log. If that fails in the chosen log directory, takes the directory offline and tries the next one. */
   async #create(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
-    const home = this.#isClosed ? undefined : this.#directories.forNewLog(tp, directoryId);
+    const home = this.#closing.signal.aborted ? undefined : this.#directories.forNewLog(tp, directoryId);
     if (home === undefined) {
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
@@ -428,8 +431,8 @@ export class LogManager {
    * @param brokerEpoch stored in the marker for the next startup
    */
   async close({ brokerEpoch = -1 }: { readonly brokerEpoch?: number } = {}): Promise<void> {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort();
     this.#tasks.stop();
     await this.#cleaner?.stop();
     await this.#changes.settled();
@@ -478,6 +481,9 @@ export class LogManager {
       FIRST_CHECK_DELAY_MS,
     );
     tasks.every(intervals.offsetCheckpointIntervalMs, 'offset checkpoint', () => this.checkpointOffsets());
+    tasks.every(intervals.offsetCheckpointIntervalMs, 'the background flush', () =>
+      this.#flushInBackground(intervals.offsetCheckpointIntervalMs / 2 / MAX_BACKGROUND_FLUSHES),
+    );
     tasks.every(intervals.highWatermarkCheckpointIntervalMs, 'high watermark checkpoint', () =>
       this.checkpointHighWatermarks(),
     );
@@ -506,6 +512,26 @@ export class LogManager {
       if (log.recoveryPoint >= log.logEndOffset) return;
       if (Math.abs(nowMs - log.lastFlushMs) >= log.config.flushMs) await log.flush();
     });
+  }
+
+  /**
+   * Flushes one log at a time, with pauses that leave the disk to producers and consumers (ADR 0221). Large segments
+   * go first, and then the logs that have waited longest.
+   */
+  async #flushInBackground(pauseMs: number): Promise<void> {
+    const { signal } = this.#closing;
+    const rank = (log: Log): number => (log.backgroundFlush.needsCheckpoint ? 0 : log.lastFlushMs);
+    const due = [...this.all()].filter((log) => log.backgroundFlush.isDue).sort((a, b) => rank(a) - rank(b));
+    for (const log of due.slice(0, MAX_BACKGROUND_FLUSHES)) {
+      try {
+        if (log.backgroundFlush.isDue) await log.backgroundFlush.run();
+        await sleep(this.#clock, pauseMs, signal, 'upkeep');
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!log.isClosed) throw error;
+      }
+    }
+    if (due.length > 0) await this.checkpointOffsets();
   }
 
   /** Runs `run` on each open log. A disk failure in one log does not affect the others. */

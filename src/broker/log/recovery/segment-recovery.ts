@@ -15,6 +15,7 @@ import type { Segment } from '../segments/segment.ts';
 import { TimeIndex, type TimestampOffset } from '../segments/time-index.ts';
 import { TransactionIndex } from '../segments/transaction-index.ts';
 import type { DamageAt } from './damage.ts';
+import type { SegmentCheckpoint } from './segment-checkpoint.ts';
 
 export interface SegmentRecoveryOptions {
   readonly clock: Clock;
@@ -29,6 +30,8 @@ export interface SegmentRecoveryOptions {
   readonly gapsBelow: number;
   /** The recovery point. The batches above it may exist only in the page cache. */
   readonly flushedOffset: number;
+  /** If given, only the batches after it are validated. */
+  readonly checkpoint: SegmentCheckpoint | undefined;
   /**
    * Tries to repair the segment at the given position, and returns whether valid batches can now be read from there.
    */
@@ -43,10 +46,10 @@ export class SegmentRecovery {
   readonly #options: SegmentRecoveryOptions;
   readonly #offsets: OffsetIndex;
   readonly #times: TimeIndex;
-  readonly #transactions = new TransactionIndex();
+  readonly #transactions: TransactionIndex;
   #largest: TimestampOffset;
   #firstTimestamp: number | undefined;
-  #lastIndexed = 0;
+  #lastIndexed: number;
   /** The point at which the valid batches scanned so far end. */
   #end: DamageAt;
   #nextProgressLogMs: number;
@@ -56,10 +59,16 @@ export class SegmentRecovery {
     const { baseOffset } = segment;
     this.#segment = segment;
     this.#options = options;
-    this.#offsets = new OffsetIndex(baseOffset);
-    this.#times = new TimeIndex(baseOffset);
-    this.#largest = { timestamp: -1, offset: baseOffset };
-    this.#end = { position: 0, offset: baseOffset, leaderEpoch: options.epochs.epochFor(baseOffset) ?? -1 };
+    const { checkpoint, epochs } = options;
+    this.#end = checkpoint?.end ?? { position: 0, offset: baseOffset, leaderEpoch: epochs.epochFor(baseOffset) ?? -1 };
+    this.#offsets = new OffsetIndex(baseOffset, checkpoint?.offsets);
+    // The index may have been loaded from a file with a corrupt last entry, which would make the next one fail.
+    this.#offsets.truncateTo(this.#end.offset);
+    this.#lastIndexed = this.#offsets.lastPosition;
+    this.#times = new TimeIndex(baseOffset, checkpoint?.times);
+    this.#transactions = new TransactionIndex(checkpoint?.transactions);
+    this.#largest = checkpoint?.largest ?? { timestamp: -1, offset: baseOffset };
+    this.#firstTimestamp = checkpoint?.firstTimestamp;
     this.#nextProgressLogMs = options.clock.now() + PROGRESS_EVERY_MS;
   }
 

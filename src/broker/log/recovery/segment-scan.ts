@@ -1,7 +1,8 @@
-/** Finds the corrupt ranges of a sealed segment while its log is in use (ADR 0087). */
+/** Finds the corrupt ranges of a segment while its log is in use (ADR 0087). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import { batchFault } from '../appends/batch-fault.ts';
+import type { Segment } from '../segments/segment.ts';
 import type { SealedSegment } from '../tiered-log.ts';
 import { type DamageAt, type DamagedPart, findDamage } from './damage.ts';
 
@@ -42,4 +43,22 @@ export async function scanSealed(
   }
   if (end.position < segment.sizeInBytes) return findDamage(segment, end, nextOffset);
   return end.offset < nextOffset ? [{ ...end, end: end.position, nextOffset }] : [];
+}
+
+/** Whether the batches that a segment has so far are valid. Unlike `scanSealed`, this allows concurrent appends. */
+export async function isIntact(segment: Segment, scanned: (bytes: number) => Promise<void>): Promise<boolean> {
+  let nextOffset = segment.baseOffset;
+  try {
+    for await (const located of segment.scanToEnd(0)) {
+      for (const { batch } of located) {
+        if (batchFault(batch, nextOffset, segment.baseOffset) !== undefined) return false;
+        ({ nextOffset } = batch);
+      }
+      await scanned(located.reduce((sum, { batch }) => sum + batch.sizeInBytes, 0));
+    }
+    return true;
+  } catch (error) {
+    if (!(error instanceof KafkaError) && codeOf(error) !== 'EIO') throw error;
+    return false;
+  }
 }

@@ -50,6 +50,16 @@ export interface SegmentRead {
   readonly nextOffset: number;
 }
 
+/** What an active segment has derived from its batches. The indexes have the format of their files. */
+export interface SegmentState {
+  readonly baseOffset: number;
+  readonly offsets: Buffer;
+  readonly times: Buffer;
+  readonly transactions: Buffer;
+  readonly largest: TimestampOffset;
+  readonly firstTimestamp: number | undefined;
+}
+
 export class Segment {
   readonly baseOffset: number;
   readonly #files: SegmentFiles;
@@ -411,6 +421,19 @@ export class Segment {
 
   transactions(): Promise<TransactionIndex> {
     return this.#index.transactions();
+  }
+
+  /** Valid only until the next append. The segment must be active. */
+  get state(): SegmentState {
+    const { offsets, times, transactions } = this.#index.active;
+    return {
+      baseOffset: this.baseOffset,
+      offsets: offsets.bytes,
+      times: times.bytes,
+      transactions: transactions.bytes,
+      largest: this.#largest!,
+      firstTimestamp: this.#firstTimestamp,
+    };
   }
 
   /** Makes the segment active, using the state that was rebuilt during recovery. */

@@ -1,0 +1,77 @@
+/** Flushes a log and checkpoints its active segment, so that a crash leaves little to recover (ADR 0221). */
+import type { LogOptions } from './log-options.ts';
+import type { LogState } from './log-state.ts';
+import { encodeCheckpoint, writeCheckpoint } from './recovery/segment-checkpoint.ts';
+import type { Segment } from './segments/segment.ts';
+
+/** Recovery validates a smaller segment with a single read. */
+const MIN_CHECKPOINT_BYTES = 1024 ** 2;
+/** A checkpoint contains the whole indexes, so it is renewed only once it misses this share of the segment. */
+const MAX_UNCOVERED_SHARE = 1 / 16;
+/** Serializing more producers would block the event loop for too long. */
+const MAX_PRODUCERS = 10_000;
+
+/** The part of a segment that a checkpoint covers, until the log's next truncation. */
+interface Covered {
+  readonly segment: Segment;
+  readonly position: number;
+  readonly truncations: number;
+}
+
+/** Runs a step exclusively in the log's queue. */
+type Alone = <T>(run: () => Promise<T>) => Promise<T>;
+
+export class BackgroundFlush {
+  readonly #log: LogState;
+  readonly #options: LogOptions;
+  readonly #alone: Alone;
+  #covered: Covered | undefined;
+
+  constructor(log: LogState, options: LogOptions, alone: Alone) {
+    this.#log = log;
+    this.#options = options;
+    this.#alone = alone;
+  }
+
+  get isDue(): boolean {
+    const { life, recoveryPoint, logEndOffset } = this.#log;
+    if (life !== 'open' || this.#options.diskSpace?.isFull === true) return false;
+    return recoveryPoint < logEndOffset || this.needsCheckpoint;
+  }
+
+  get needsCheckpoint(): boolean {
+    const { active, truncations, producers, isEndInGap } = this.#log;
+    const { minCheckpointBytes = MIN_CHECKPOINT_BYTES } = this.#options;
+    if (active.sizeInBytes < minCheckpointBytes || producers.size > MAX_PRODUCERS || isEndInGap) return false;
+    const covered = this.#covered;
+    const position = covered?.segment === active && covered.truncations === truncations ? covered.position : 0;
+    return active.sizeInBytes - position > active.sizeInBytes * MAX_UNCOVERED_SHARE;
+  }
+
+  /** Appends continue while the disk is busy. */
+  async run(): Promise<void> {
+    const log = this.#log;
+    // If the partition was removed by hand, the flush would fail and take the whole log directory offline.
+    if (!(await log.storage.fs.exists(log.active.path('.log')))) return;
+    const captured = this.needsCheckpoint ? await this.#alone(() => this.#capture()) : undefined;
+    await log.flushUnlessFull();
+    if (captured === undefined) return;
+    const { covered, endOffset, body } = captured;
+    await log.withFlushLock('checkpoint', async () => {
+      const { segment, position, truncations } = covered;
+      const isCurrent = log.life === 'open' && log.active === segment && log.truncations === truncations;
+      if (!isCurrent || log.recoveryPoint < endOffset) return;
+      if (await writeCheckpoint(log.storage, segment, position, body)) this.#covered = covered;
+    });
+  }
+
+  async #capture(): Promise<{ covered: Covered; endOffset: number; body: Buffer } | undefined> {
+    if (!this.needsCheckpoint) return undefined;
+    const { active: segment, logEndOffset: endOffset, truncations, epochs, producers } = this.#log;
+    await this.#log.activate();
+    const position = segment.sizeInBytes;
+    const end = { position, offset: endOffset, leaderEpoch: epochs.epochFor(endOffset - 1) ?? -1 };
+    const body = encodeCheckpoint({ ...segment.state, end, producers: [...producers.entries()] });
+    return { covered: { segment, position, truncations }, endOffset, body };
+  }
+}
