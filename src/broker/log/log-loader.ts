@@ -38,7 +38,8 @@ import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
 import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
-import { type SegmentPart, salvage } from './recovery/salvage.ts';
+import { replacedSegments } from './recovery/replaced-segments.ts';
+import { type SegmentPart, salvage, unusedSalvagePath } from './recovery/salvage.ts';
 import { readCheckpoint, removeCheckpoint, type SegmentCheckpoint } from './recovery/segment-checkpoint.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -146,6 +147,7 @@ class LogLoader {
     if (!isNew) {
       await this.#list();
       this.#readEpochs();
+      await this.#checkOverlaps();
       await this.#checkManifest();
     }
     const logStartOffset = this.#logStartOffset;
@@ -273,6 +275,45 @@ class LogLoader {
 
   #pathOf(offset: number, suffix: SegmentSuffix): string {
     return `${this.#storage.directory}/${segmentFileName(offset, suffix)}`;
+  }
+
+  /** Sets aside the segments that compaction has already merged into an earlier one. */
+  async #checkOverlaps(): Promise<void> {
+    const facts = this.#manifest?.facts;
+    if (this.#manifest === undefined || !(this.#mayHaveGaps || facts?.mayHaveGaps)) return;
+    const listed = new OrderedMap<number, number>(ascending);
+    for (const [baseOffset, flushedBytes] of facts?.segments ?? []) listed.set(baseOffset, flushedBytes);
+    for (const merged of [...this.#segments.values()].slice(0, -1)) {
+      const { baseOffset, sizeInBytes } = merged;
+      if (!this.#segments.has(baseOffset)) continue;
+      const limit = Math.min(listed.higher(baseOffset)?.[0] ?? Number.POSITIVE_INFINITY, this.#segments.last()![0]);
+      const [next] = this.#segments.higher(baseOffset)!;
+      if (next >= limit || (this.#endOf(merged) ?? next) <= next) continue;
+      const unlisted = [...this.#segments.values(next, limit)];
+      const isListed = listed.get(baseOffset) === sizeInBytes && listed.has(limit);
+      const replaced = await replacedSegments({ merged, unlisted, limit, isListed });
+      if (replaced.length > 0) await this.#setAside(replaced, merged);
+    }
+  }
+
+  async #setAside(replaced: readonly Segment[], merged: Segment): Promise<void> {
+    const { fs, directory } = this.#storage;
+    await merged.sync();
+    // A snapshot from before the compaction may have an open transaction whose marker is gone.
+    const [first] = this.#segments.first()!;
+    const [end] = this.#segments.higher(replaced.at(-1)!.baseOffset)!;
+    await this.#removeSnapshotsWhere((offset) => offset > first && offset < end);
+    // The first segment goes last, so that the overlap still shows after a crash.
+    for (const segment of replaced.toReversed()) {
+      const kept = await unusedSalvagePath(fs, directory, segment.baseOffset);
+      await fs.rename(segment.path('.log'), kept);
+      await fs.setModifiedMs(kept, this.#options.clock.now());
+      await segment.remove();
+      this.#segments.delete(segment.baseOffset);
+      this.#logger.warn({ kept }, `set aside an old segment that compaction has merged into ${merged.path('.log')}`);
+    }
+    await fs.syncDirectory(directory);
+    this.#names = this.#listNames();
   }
 
   /** Compares the manifest's list with the segments that exist. */
