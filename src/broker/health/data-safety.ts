@@ -39,7 +39,7 @@ function lossOf({ logs }: DataSafetySources): { readonly affected: Log[]; readon
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  const findings = lossFindings(nodeId, sources);
+  const findings = [...lossFindings(nodeId, sources), ...cutBatchFindings(nodeId, sources)];
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
@@ -98,6 +98,20 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
   const advice = kindsOf(files).map(({ name, example }) => ADVICE[name]!(example));
   const text = `broker ${nodeId} may have lost acknowledged records${where}`;
   return [{ status: 'problem', text, advice: advice.join(' '), topics }];
+}
+
+/** Warns of intact batches that recovery has truncated, unless they are reported as a loss or their files are gone. */
+function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[] {
+  const affected = [...logs.all()].filter(
+    ({ hasCutIntactBatches, discarded }) => hasCutIntactBatches && !discarded.isEmpty && discarded.lostFiles.length === 0,
+  );
+  if (affected.length === 0) return [];
+  const { names, topics } = namesOf(affected);
+  const text = `broker ${nodeId} set aside intact records that followed corrupt or unwritten data: ${names}`;
+  const advice =
+    'No acknowledged record is lost if the topic is durable, or if an in-sync replica kept its power. Otherwise, read the ' +
+    `records with samsa dump-log --print-data-log ${affected[0]!.directory}/*.log.salvage*. Delete these files to clear the warning.`;
+  return [{ status: 'warning', text, advice, topics }];
 }
 
 /** The kinds in `ADVICE` that occur among the files, each with one of its files. */

@@ -39,7 +39,7 @@ import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { replacedSegments } from './recovery/replaced-segments.ts';
-import { type SegmentPart, salvage, unusedSalvagePath } from './recovery/salvage.ts';
+import { markLoss, type SegmentPart, salvage, startsIntact, unusedSalvagePath } from './recovery/salvage.ts';
 import { readCheckpoint, removeCheckpoint, type SegmentCheckpoint } from './recovery/segment-checkpoint.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -66,6 +66,8 @@ export interface LoadedLog {
   readonly mayHaveGaps: boolean;
   /** Whether this startup found corruption or truncated the log, so that acknowledged records may be missing. */
   readonly hasLostRecords: boolean;
+  /** Whether this startup truncated intact batches, and saved them to salvage files. */
+  readonly hasCutIntactBatches: boolean;
   /** The size of the oldest segments, if they are missing (see `MissingHead`). */
   readonly missingBytes: number | undefined;
   /** How much recovery has written again, because it was above the recovery point. */
@@ -109,6 +111,7 @@ class LogLoader {
   #rewrittenBytes = 0;
   #wasRecovered = false;
   #hasLostRecords = false;
+  #hasCutIntactBatches = false;
   /**
    * False if the leader epoch checkpoint is unusable, so that the epochs must be rebuilt from the batches. A power
    * failure can cause this even after a clean shutdown.
@@ -192,6 +195,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       areEpochsDirty,
       hasLostRecords: this.#hasLostRecords,
+      hasCutIntactBatches: this.#hasCutIntactBatches,
       missingBytes: this.#missingBytes,
       rewrittenBytes: this.#rewrittenBytes,
       fileNames: names,
@@ -633,7 +637,11 @@ class LogLoader {
     return undefined;
   }
 
-  async #recoverSegment(segment: Segment, limit: number | undefined, checkpoint?: SegmentCheckpoint): Promise<{ nextOffset: number; isCut: boolean }> {
+  async #recoverSegment(
+    segment: Segment,
+    limit: number | undefined,
+    checkpoint?: SegmentCheckpoint,
+  ): Promise<{ nextOffset: number; isCut: boolean }> {
     const { clock, config, wasCleanlyClosed } = this.#options;
     // Only a clean shutdown records where the log ended. After a crash, a truncation may explain any gap.
     const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0;
@@ -703,6 +711,13 @@ class LogLoader {
       `part of the log was truncated, because it follows corrupt or unwritten data; read it with: ` +
         `samsa dump-log --print-data-log ${kept}`,
     );
+    if (this.#hasCutIntactBatches || !(await startsIntact(segment, part))) return;
+    this.#hasCutIntactBatches = true;
+    const { fs, directory, config, isOnlyReplica } = this.#options;
+    // A durable log has not acknowledged its unflushed records, and a replicated one refetches them.
+    if (!isOnlyReplica || config.flushMessages === 1) return;
+    await markLoss(fs, directory);
+    await fs.syncDirectory(directory);
   }
 
   /**

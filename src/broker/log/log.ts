@@ -57,6 +57,8 @@ export class Log {
   readonly backgroundFlush: BackgroundFlush;
   /** Whether startup found corruption. The replica then cannot be considered in sync, even after a clean shutdown. */
   readonly hasLostRecords: boolean;
+  /** Whether startup truncated intact batches, and saved them to salvage files. */
+  readonly hasCutIntactBatches: boolean;
   /** Whether startup has flushed what it rewrote, so that a new recovery point saves the next one that work. */
   readonly wasFlushedAtStartup: boolean;
   readonly #options: LogOptions;
@@ -89,6 +91,7 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.hasLostRecords = loaded.hasLostRecords;
+    this.hasCutIntactBatches = loaded.hasCutIntactBatches;
     this.wasFlushedAtStartup = loaded.rewrittenBytes >= Math.min(LARGE_REWRITE_BYTES, options.config.segmentBytes);
     this.#state = new LogState(options, loaded);
     this.timeBudget = this.#state.timeBudget;
@@ -534,7 +537,8 @@ export class Log {
    */
   async verifyActive(scanned: (bytes: number) => Promise<void>): Promise<void> {
     const { active, truncations, logEndOffset } = this.#state;
-    const isCurrent = (): boolean => !this.isClosed && this.#state.active === active && this.truncations === truncations;
+    const isCurrent = (): boolean =>
+      !this.isClosed && this.#state.active === active && this.truncations === truncations;
     const isValid = await isIntact(active, async (bytes) => {
       await scanned(bytes);
       // The file may have been closed or removed during the pause.

@@ -2,6 +2,7 @@
  * Saves the bytes that leave a log for any reason other than retention or compaction, in `OFFSET.log.salvage` files
  * (ADR 0085). `DiscardedRecords` decides how long they are kept.
  */
+import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { isOutOfSpace } from '../directories/disk-space.ts';
 import { LOSS_MARKER, segmentFileName } from '../directories/file-names.ts';
@@ -38,6 +39,16 @@ export async function salvage(segment: Segment, { fs, directory }: LogStorage, p
     },
   );
   return path;
+}
+
+/** Whether a part starts with a valid batch, unlike a torn write or preallocated space. */
+export async function startsIntact(segment: Segment, { position }: SegmentPart): Promise<boolean> {
+  try {
+    for await (const [first] of segment.scan(position)) return first!.batch.isValid();
+  } catch (error) {
+    if (!isCorruption(error)) throw error;
+  }
+  return false;
 }
 
 /** Records that the salvage files in a partition directory may have acknowledged records. Flush the directory next. */
