@@ -80,7 +80,8 @@ export function missingHeadFindings(nodeId: number, logs: readonly Log[], nowMs:
     ...warning(
       logs.filter(({ missingHead }) => missingHead !== undefined),
       'lacks the oldest segments, which other replicas may still have',
-      'To copy them back, free twice their size and restart this broker while the others are in sync. To drop them, delete those records.',
+      'It copies them back once twice their size is free, all replicas are in sync, and there are more replicas than min.insync.replicas. ' +
+        'Until then, do not remove the other replicas. To drop the records instead, delete them.',
     ),
     ...warning(
       logs.filter(({ deletedHead }) => deletedHead !== undefined && nowMs - deletedHead.sinceMs < DELETION_REPORTED_MS),
@@ -103,7 +104,8 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
 /** Warns of intact batches that recovery has truncated, unless they are reported as a loss or their files are gone. */
 function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[] {
   const affected = [...logs.all()].filter(
-    ({ hasCutIntactBatches, discarded }) => hasCutIntactBatches && !discarded.isEmpty && discarded.lostFiles.length === 0,
+    ({ hasCutIntactBatches, discarded }) =>
+      hasCutIntactBatches && !discarded.isEmpty && discarded.lostFiles.length === 0,
   );
   if (affected.length === 0) return [];
   const { names, topics } = namesOf(affected);

@@ -13,7 +13,7 @@ import { DirectoryId, type MetadataImage, type PartitionRegistration } from '../
  * time that a log is damaged or a disk is full.
  */
 const HANDOVER_CHECK_MS = 1000;
-/** How long a leader that lacks its oldest segments waits for the followers to notice that they lack them too. */
+/** How long a replica that lacks its oldest segments waits for the others to notice that they lack them too. */
 const MISSING_HEAD_WAIT_MS = 10_000;
 /** How long it then stays offline. The next leader may lack them as well, and must not hand the partition back. */
 const MISSING_HEAD_OFFLINE_MS = 3 * HANDOVER_CHECK_MS;
@@ -40,6 +40,8 @@ export class ReplicaHandovers {
   readonly #tasks: BackgroundTasks;
   /** When each log was last found to have a better follower. */
   readonly #outdoneMs = new WeakMap<Log, number>();
+  /** When each log was last taken offline to be refetched. */
+  readonly #refetchMs = new WeakMap<Log, number>();
   #mayStartChecks = true;
 
   constructor(options: ReplicaHandoverOptions) {
@@ -80,9 +82,33 @@ export class ReplicaHandovers {
     return nowMs - (this.#outdoneMs.get(log) ?? Number.NEGATIVE_INFINITY) < MISSING_HEAD_OFFLINE_MS;
   }
 
+  /**
+   * Whether a follower should leave the ISR, because only then may it refetch its missing oldest segments (ADR 0161).
+   * The other replicas must be able to commit records without it.
+   */
+  #mustRefetch(log: Log, { leader, isr, replicas }: PartitionRegistration): boolean {
+    const { clock, nodeId } = this.#options;
+    const { missingHead } = log;
+    if (missingHead === undefined || leader === nodeId) return false;
+    if (isr.length < replicas.length || isr.length <= log.config.minInsyncReplicas) return false;
+    const nowMs = clock.monotonic();
+    const { sinceMs } = missingHead;
+    // Each follower waits a little longer than the one before it, so that two of them do not leave together.
+    const waitMs =
+      MISSING_HEAD_WAIT_MS + replicas.filter((id) => id !== leader).indexOf(nodeId) * MISSING_HEAD_OFFLINE_MS;
+    // The wait doubles with each attempt. Under an Apache Kafka controller, none of them succeeds.
+    const dueMs = sinceMs + Math.max(waitMs, 2 * ((this.#refetchMs.get(log) ?? sinceMs) - sinceMs));
+    if (nowMs < dueMs || !log.hasSpaceToRefetch(isr.length === 2 ? log.sizeInBytes : 0)) return false;
+    this.#refetchMs.set(log, nowMs);
+    return true;
+  }
+
   async #handOver(): Promise<void> {
     const { assign, logger } = this.#options;
-    const assignments = changedAssignments(this.#options, (log) => this.#isOutdone(log));
+    const assignments = changedAssignments(
+      this.#options,
+      (log, registration) => this.#isOutdone(log) || this.#mustRefetch(log, registration),
+    );
     if (assignments.length === 0) return;
     await assign(assignments);
     const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
@@ -97,7 +123,7 @@ export class ReplicaHandovers {
 /** Returns the new directory assignments for the replicas that must be taken offline or brought back online. */
 function changedAssignments(
   { nodeId, image, logs }: ReplicaHandoverOptions,
-  isOutdone: (log: Log) => boolean,
+  leavesForMissingHead: (log: Log, registration: PartitionRegistration) => boolean,
 ): ReplicaAssignment[] {
   const { features, topicsById } = image();
   if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return [];
@@ -113,7 +139,7 @@ function changedAssignments(
     const hasFailedAlone = isOffline && online.includes(own);
     const leadsWithHole = registration.leader === nodeId && holeFrom !== undefined;
     const isTooFull = diskSpace?.isFull === true && !isNeededToCommit(log, registration, nodeId);
-    const isUnfit = hasFailedAlone || isTooFull || leadsWithHole || isOutdone(log);
+    const isUnfit = hasFailedAlone || isTooFull || leadsWithHole || leavesForMissingHead(log, registration);
     const isElsewhere = registration.isr.some((replica) => replica !== nodeId);
     const directoryId = isUnfit && isElsewhere ? DirectoryId.LOST : own;
     if (assigned !== directoryId && (isUnfit || assigned === DirectoryId.LOST)) {

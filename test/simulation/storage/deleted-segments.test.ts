@@ -6,6 +6,7 @@ import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { reassign } from '../../support/reassign.ts';
 import { BrokerCluster, imageOf, LOG_DIR, type Node, SOON_MS } from '../broker-cluster.ts';
 import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';
 import { deleteBelow, deleteOfflineBelow } from './damage.ts';
@@ -157,6 +158,40 @@ describe('a replica that has the oldest records keeps them', () => {
     await world.run(SETTLE_MS);
     await world.untilInSync();
     expect([world.stored, await world.readable(), world.problems]).toEqual([[12, 12, 12], from(0), []]);
+  });
+
+  it('and a running follower refetches them, so that it can become the only replica', async () => {
+    const world = await Drill.start([1, 2, 3]);
+    const follower = world.replicas[1]!;
+    await world.deleteWhileRunning(follower, 8);
+    await world.run(SETTLE_MS);
+    expect(world.stored).toEqual([12, 12, 12]);
+    await world.finish(reassign(world.newClient(), PLACE.topic, [{ partitionIndex: 0, replicas: [follower] }]));
+    await world.run(SETTLE_MS);
+    expect([world.replicas, await world.readable(), world.problems]).toEqual([[follower], from(0), []]);
+  });
+
+  it('and both running followers refetch them', async () => {
+    const world = await Drill.start([1, 2, 3]);
+    for (const id of world.replicas.slice(1)) await world.deleteWhileRunning(id, 8);
+    await world.run(5 * SETTLE_MS);
+    expect([world.stored, await world.readable(), world.problems]).toEqual([[12, 12, 12], from(0), []]);
+  });
+
+  it.each([
+    ['its disk is nearly full', [1, 2, 3], (RECORDS + 3) * RECORD_BYTES],
+    ['writes depend on it', [1, 2], Number.MAX_SAFE_INTEGER],
+  ])('and a running follower stays in sync without them if %s', async (_, ids, capacityBytes) => {
+    const world = await Drill.start(ids);
+    const { id, machine } = world.node(world.replicas[1]!);
+    machine.disk.capacityBytes = capacityBytes;
+    // A broker watches only a disk that had a size limit at startup.
+    await world.stopAndDelete(id, 0);
+    await world.untilInSync();
+    await world.deleteWhileRunning(id, 8);
+    await world.run(SETTLE_MS);
+    const { leaderEpoch, log } = world.node(id).broker.replicas.get(PLACE);
+    expect([leaderEpoch, log.localStartOffset]).toEqual([0, 8]);
   });
 
   it('and leads in the end if the others lack more', async () => {

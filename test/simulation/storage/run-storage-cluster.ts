@@ -127,6 +127,22 @@ class StorageCluster extends BrokerCluster {
     await this.recover();
   }
 
+  /** Deletes the oldest segment under one running replica, which must refetch it. */
+  async deleteOnOne(ledger: Ledger): Promise<void> {
+    const place = this.pick(existingPartitions(ledger).filter(({ topic }) => topic === 'plain'));
+    if (place === undefined) return;
+    // Let the moves end.
+    await this.run(1000);
+    const { machine, broker } = this.pick(this.nodes)!;
+    const log = () => broker.replicas.get(place).log;
+    const [, kept = 0] = baseOffsetsIn(machine.disk, log().directory);
+    this.tell(`${machine.name} loses the segments of ${partitionName(place)} below ${kept}`);
+    await this.finish(deleteBelow(machine.disk, log().directory, kept));
+    await this.run(HEAD_CHECK_MS);
+    await this.until('the replica refetches', () => log().missingHead === undefined, CALM_MS);
+    await this.recover();
+  }
+
   /**
    * Deletes the oldest segments of a partition on all replicas, which are stopped or running. Only the records that no
    * replica has may be gone afterwards.
@@ -277,6 +293,10 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
     await world.settled('the last operation ends', working, CALM_MS);
     await world.recover();
     await world.damageOne(ledger);
+    await check();
+  }
+  if (world.chance(0.5)) {
+    await world.deleteOnOne(ledger);
     await check();
   }
   await (world.chance(0.6) ? world.deleteOnAll(ledger) : world.damageAll(ledger));

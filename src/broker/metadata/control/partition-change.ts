@@ -79,6 +79,8 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   const shrinks = isrChanges && partition.isr.some((replica) => !isr.includes(replica));
   const needsEpoch =
     partition.replicas.some((replica) => !assignment.replicas.includes(replica)) ||
+    // A replica that has taken itself offline may discard its log, so the leader must forget its earlier fetches.
+    (shrinks && partition.isr.some((replica) => isLost(partition, replica))) ||
     (shrinks && metadataVersion < MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK);
   const lastKnownElr = elrEnabled && leaderChanges ? lastKnown(partition, leader) : undefined;
   const reportedState = situation.leaderRecoveryState ?? partition.leaderRecoveryState;
@@ -94,6 +96,10 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   };
   if (Object.keys(changes).length === 0) return undefined;
   return { partitionId: partition.partition, topicId: situation.topicId, ...changes };
+}
+
+function isLost({ replicas, directories }: PartitionRegistration, replica: number): boolean {
+  return directories[replicas.indexOf(replica)] === DirectoryId.LOST;
 }
 
 function assignmentChanges(situation: PartitionSituation, assignment: Assignment): Partial<PartitionChange> {
