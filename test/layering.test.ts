@@ -280,6 +280,8 @@ const CHOSEN_KEY = new RegExp(
 );
 /** The collections that need no `integerKey`, by folder or file. `''` stands for the result of a call. */
 const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
+  // `ProducerState` converts the keys itself.
+  'broker/handlers/shared/rejected-batches.ts': ['producers'],
   // Declared in another file as an `OrderedMap` or `IntegerSet`, or not a map at all.
   'broker/log': ['segments', 'snapshots'],
   'broker/coordinator/runtime/append-pipeline.ts': ['#deferred'],

@@ -427,6 +427,7 @@ export class Log {
   get producers(): Pick<
     ProducerState,
     | 'size'
+    | 'has'
     | 'entries'
     | 'ongoing'
     | 'ongoingCount'

@@ -19,7 +19,14 @@ import type { BrokerContext } from '../context.ts';
 import type { CloseConnection } from '../handler.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
-import { type Attempt, attemptOf, checkRetryOrder, rejectBatch, type Target } from './rejected-batches.ts';
+import {
+  type Attempt,
+  attemptOf,
+  checkFirstBatch,
+  checkRetryOrder,
+  rejectBatch,
+  type Target,
+} from './rejected-batches.ts';
 import { isTransactional, producerError, transactionalWrite } from './transactional-produce.ts';
 
 const ALL_IN_SYNC = -1;
@@ -184,7 +191,9 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   }
 
   checkOrder(): void {
-    if (this.#attempt !== undefined) checkRetryOrder(this.produce.context.session, this, this.#attempt);
+    if (this.#attempt === undefined) return;
+    checkRetryOrder(this.produce.context.session, this, this.#attempt);
+    if (!this.produce.sender.isBroker) checkFirstBatch(this.#partition!, this.#attempt);
   }
 
   appended(info: AppendInfo): void {

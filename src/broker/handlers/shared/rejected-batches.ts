@@ -11,7 +11,8 @@
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { textKey } from '../../../common/collections/safe-keys.ts';
+import { IntegerSet, textKey } from '../../../common/collections/safe-keys.ts';
+import type { Leader } from '../../replication/leader.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ClientSession } from '../request-context.ts';
 
@@ -20,6 +21,8 @@ const SEQUENCE_COUNT = 2 ** 31;
 const BATCHES_KEPT = 10;
 /** How many nonexistent partitions a connection remembers, because a client can name any number of them. */
 const ABSENT_PARTITIONS_KEPT = 500;
+/** How many unknown producers a leader asks to retry. It accepts further ones at once, as Apache Kafka does. */
+const UNKNOWN_PRODUCERS_KEPT = 1000;
 
 /** One transmission of an idempotent producer's batch. */
 export interface Attempt extends Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence'> {
@@ -44,6 +47,8 @@ interface Rejected {
 }
 
 const bySession = new WeakMap<ClientSession, Rejected>();
+/** The unknown producers that each leader has rejected once. Some clients retry on a new connection. */
+const unknownByLeader = new WeakMap<Leader, IntegerSet>();
 let arrivals = 0;
 
 /** Call this when a batch arrives. Returns `undefined` if it is not from an idempotent producer. */
@@ -81,6 +86,22 @@ export function checkRetryOrder(session: ClientSession, target: Target, batch: A
     throw new KafkaError('NOT_ENOUGH_REPLICAS', message);
   }
   remove(attempts, (each) => distance(each, batch) >= 0);
+}
+
+/**
+ * Rejects an unknown producer once if it does not start at sequence number 0, because the previous leader may have
+ * rejected its first batch (ADR 0223). The retry is accepted in any case, since the producer may simply have expired.
+ * @throws NOT_ENOUGH_REPLICAS
+ */
+export function checkFirstBatch(partition: Partition, { producerId, baseSequence }: Attempt): void {
+  if (baseSequence === 0 || partition.leaderEpoch === 0) return;
+  if (partition.log.producers.has(producerId)) return;
+  const rejected: IntegerSet = unknownByLeader.get(partition.leader) ?? new IntegerSet();
+  if (rejected.has(producerId) || rejected.size >= UNKNOWN_PRODUCERS_KEPT) return;
+  rejected.add(producerId);
+  unknownByLeader.set(partition.leader, rejected);
+  const message = `${partition.name} has no batch of producer ${producerId} before sequence number ${baseSequence}; retry, starting with the oldest unacknowledged batch`;
+  throw new KafkaError('NOT_ENOUGH_REPLICAS', message);
 }
 
 function attemptsFor({ byPartition, absent }: Rejected, target: Target): Attempt[] {
