@@ -9,6 +9,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { createServer as createTlsServer } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { authority } from '../support/certificates.ts';
 import { AUDIENCE, ISSUER, startIdentityProvider } from '../support/identity-provider.ts';
@@ -187,4 +188,25 @@ it("a mirror authenticates to Amazon MSK with a token for the broker's AWS ident
   const { host, searchParams } = new URL(Buffer.from(token()!, 'base64url').toString());
   expect([host, searchParams.get('Action')]).toEqual(['kafka.eu-west-1.amazonaws.com', 'kafka-cluster:Connect']);
   expect(searchParams.get('X-Amz-Credential')).toMatch(/^AKIDEXAMPLE\//);
+});
+
+it('a mirror uses a renewed certificate for its next connection', async () => {
+  const { directory, write } = await files();
+  const ca = authority();
+  const keystoreOf = (CN: string) => write('client.pem', Object.values(ca.issue({ CN })).join(''));
+  let presented: unknown;
+  const source = createTlsServer({ ...ca.issue({ CN: 'source' }), ca: ca.cert, requestCert: true }, (socket) => {
+    presented = socket.getPeerCertificate().subject.CN;
+    socket.destroy();
+  });
+  const from = (await listen(source)).replace('127.0.0.1', 'localhost');
+  await write('renewed.properties', {
+    ...{ 'bootstrap.servers': from, 'security.protocol': 'SSL' },
+    ...{ 'ssl.keystore.location': await keystoreOf('old'), 'ssl.truststore.location': await write('ca.pem', ca.cert) },
+  });
+  const { port } = await startTestBroker({ 'samsa.mirror.config.dir': directory });
+  await samsa(port, `samsa mirror start renewed --from ${from}`);
+  await expect.poll(() => presented).toBe('old');
+  await keystoreOf('new');
+  await expect.poll(() => presented).toBe('new');
 });

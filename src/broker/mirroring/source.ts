@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
+import { BrokerConnection } from '../../client/connection/broker-connection.ts';
 import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
 import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { parsePropertiesFile } from '../config/sources/properties-file.ts';
@@ -17,11 +18,19 @@ export async function openSource(ports: MirrorPorts, name: string, text: string)
   try {
     const definition = parseDefinition(text);
     const directory = config.samsaMirrorConfigDir;
-    const client = directory
-      ? await configFromFile(ports, directory, name, definition.properties['bootstrap.servers'])
-      : sourceConfig(definition);
-    if (!directory && !config.authorizerClassName) checkUnprivileged(client);
-    return { definition, cluster: openClient(ports, client) };
+    if (!directory) {
+      const client = sourceConfig(definition);
+      if (!config.authorizerClassName) checkUnprivileged(client);
+      return { definition, cluster: openClient(ports, client) };
+    }
+    const load = () => configFromFile(ports, directory, name, definition.properties['bootstrap.servers']);
+    let latest = await load();
+    const cluster = openClient(ports, latest, async (address, client, clientPorts) => {
+      // The certificates may have been renewed since the last connection. An unreadable file keeps the previous ones.
+      if (client.tls !== undefined) latest = await load().catch(() => latest);
+      return BrokerConnection.open(address, { ...client, tls: latest.tls ?? client.tls }, clientPorts);
+    });
+    return { definition, cluster };
   } catch (cause) {
     return new Error(`broker ${config.nodeId} cannot run the mirror: ${reasonOf(cause)}`);
   }
