@@ -51,6 +51,7 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
     if (world.chance(0.4)) await tearDerived(stopped);
     if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
     else if (world.chance(0.3)) await leaveCopy(stopped);
+    else if (hasManifest) await restoreMerged(stopped);
     await copy.syncDirectory(directory);
   });
   return damaged;
@@ -140,6 +141,27 @@ async function loseManifest(replica: StoppedReplica): Promise<void> {
   // Without the first index, startup validates the whole log against those files.
   const [index] = namesIn(replica, /\.index$/);
   if (index !== undefined && world.chance(0.3)) await disk.remove(`${directory}/${index}`);
+}
+
+/** Takes the first of two copies that `restoreMerged` combines. */
+export function copySegments(replica: Pick<StoppedReplica, 'disk' | 'directory' | 'model'>): void {
+  const { disk, directory, model } = replica;
+  for (const name of namesIn(replica, /^\d+\.\w+$/))
+    model.earlierFiles.set(name, disk.startup.readFile(`${directory}/${name}`)!);
+}
+
+/** Brings back the segments that compaction has merged into others, as a second copy without `--delete` does. */
+async function restoreMerged({ world, disk, directory, model, isGraceful }: StoppedReplica): Promise<void> {
+  if (!isGraceful || model.earlierDamage.length > 0) return;
+  const paths = segmentPaths(disk, directory).filter((path) => disk.startup.stat(path).size > 0);
+  for (const path of paths.slice(0, -1)) {
+    const { nextOffset } = [...batches(await disk.readFile(path))].at(-1)!;
+    for (const [name, bytes] of model.earlierFiles) {
+      if (baseOffsetOf(name) <= baseOffsetOf(path) || baseOffsetOf(name) >= nextOffset) continue;
+      world.tell(`restore ${directory}/${name}`);
+      await disk.replaceFile(`${directory}/${name}`, bytes);
+    }
+  }
 }
 
 /** Copies the log to where an earlier move could have left it. */

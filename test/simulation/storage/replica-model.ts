@@ -66,6 +66,8 @@ export class ReplicaModel {
   readonly earlierDamage: DamagedRange[] = [];
   /** The batches that the last check found to be removed by compaction. They do not hold back retention. */
   readonly compactedAway = new Set<ModelBatch>();
+  /** The files that the log had before its compactions, by name. */
+  readonly earlierFiles = new Map<string, Buffer>();
   /** The batches that were truncated since the last append. */
   #truncated: ModelBatch[] = [];
   readonly #endedEpochs = new Set<number>();

@@ -19,7 +19,7 @@ import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { World } from '../world.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
 import { baseOffsetsIn, batchEnds, deleteBelow } from './damage.ts';
-import { baseOffsetOf, changeStopped, hasSnapshot, segmentPaths } from './replica-changes.ts';
+import { baseOffsetOf, changeStopped, copySegments, hasSnapshot, segmentPaths } from './replica-changes.ts';
 import { BATCH_INTERVAL_MS, type DamagedRange, ReplicaModel } from './replica-model.ts';
 import { LOG_DIRS } from './workload.ts';
 
@@ -525,7 +525,10 @@ class Replica extends World {
     const model = this.#model;
     const log = this.#log;
     log.updateHighWatermark(highWatermark);
-    if (model.isCompacted) return void (await this.#logs.compact());
+    if (model.isCompacted) {
+      copySegments({ disk: this.#machine.disk, directory: log.directory, model });
+      return void (await this.#logs.compact());
+    }
     const bound = this.#config.tiering === null ? 'mostStart' : 'mostLocalStart';
     const before = model[bound];
     model[bound] = Math.max(before, highWatermark);
