@@ -537,37 +537,37 @@ const load: Suites = {
   garbage: {
     does: "steady produce and fetch requests leave almost nothing in V8's old generation",
     tier: 'gate',
-    files: ['load/garbage.mjs'],
+    files: ['load/garbage.test.ts'],
   },
   churn: {
     does: '120 minutes of steady traffic and short-lived topics, groups, queues and clients; memory and file descriptors level off; `-- --minutes N`',
     tier: 'nightly',
-    files: ['load/churn.mjs'],
+    files: ['load/churn.test.ts'],
     short: '--short',
   },
   fairness: {
-    does: 'heavy requests from one client do not stall others; `-- WORD` chooses cases',
+    does: 'heavy requests from one client do not stall others',
     tier: 'nightly',
-    files: ['load/fairness/fairness.mjs'],
-    short: 'heartbeats descriptors ninety compaction members pipeline',
+    files: ['load/fairness/fairness.test.ts'],
+    short: '--short',
     isAlone: true,
   },
   'hostile-input': {
-    does: 'oversized, numerous and expanding values in every API and HTTP route stall no other client; `-- WORD` chooses rows',
+    does: 'oversized, numerous and expanding values in every API and HTTP route stall no other client',
     tier: 'nightly',
-    files: ['load/hostile-input/hostile-input.mjs', 'load/hostile-input/registry.mjs'],
-    short: 'JoinGroup DescribeGroups /produce aliases',
+    files: ['load/hostile-input/hostile-input.test.ts', 'load/hostile-input/registry.test.ts'],
+    short: '--short',
     isAlone: true,
   },
   partitions: {
     does: 'restarts, memory and file descriptors with 10,000 partitions',
     tier: 'nightly',
-    files: ['load/partitions.mjs', 'load/metadata-changes.mjs'],
+    files: ['load/partitions.test.ts', 'load/metadata-changes.test.ts'],
   },
   'metadata-limits': {
     does: 'metadata changes with 100,000 partitions',
     tier: 'nightly',
-    files: ['../scripts/metadata-limits.mjs'],
+    files: ['load/metadata-limits.test.ts'],
   },
 };
 

@@ -23,7 +23,9 @@ type Schemas = typeof access &
 /** The type that a schema of the OpenAPI document describes, such as `BodyOf<'topicDetails'>`. */
 export type BodyOf<Name extends keyof Schemas> = FromSchema<Schemas[Name]>;
 
-/** Resolves with the response body whatever the status, so that a caller can poll for something that is not there yet. */
+/**
+ * Resolves with the response body whatever the status, so that a caller can poll for something that is not there yet.
+ */
 export async function fetchJson<T>(url: string, init?: RequestInit): Promise<T> {
   return (await (await fetch(url, init)).json()) as T;
 }

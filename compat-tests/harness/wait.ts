@@ -5,6 +5,13 @@ export const HANG_MS = 60_000;
 /** An operation that should take a fraction of a second has stalled if it takes this long. Speed belongs in `bench/`. */
 export const STALL_MS = 5000;
 
+/** Resolves with the milliseconds that `work` takes. */
+export async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return performance.now() - startMs;
+}
+
 /** Polls `condition` until it returns a value other than `false` or `undefined`, and resolves with that value. */
 export async function until<T>(
   what: string,

@@ -1,6 +1,6 @@
 /**
- * Runs the suites of real applications on brokers that log their findings. Each warning must be about a mistake that the
- * suite makes on purpose.
+ * Runs the suites of real applications on brokers that log their findings. Each warning must be about a mistake that
+ * the suite makes on purpose.
  */
 
 import assert from 'node:assert/strict';

@@ -155,7 +155,8 @@ function testRestart(library: Library, protocol: Protocol): void {
     const [member] = await memberIds();
     wrong.proxy.cut();
     await receive();
-    // Only a join can cause a removal. This one also loads the successor's code, so that the time below is the broker's.
+    // Only a join can cause a removal. This one also loads the successor's code, so that the time below is the
+    // broker's.
     const visitor = contextIn(second).consume({ id: `${name}-visitor` });
     await stable(2);
     await visitor.stop();

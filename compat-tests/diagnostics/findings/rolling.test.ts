@@ -100,9 +100,9 @@ async function runApplication(actors: Actors, library: Library, protocol: Protoc
   }
   await stop(producer);
   sent += producer.count('sent');
-  // A classic group can stall for as long as the restarts last. If a member leaves during a rebalance and the coordinator
-  // then moves, the new one still knows that member, and waits for its session to expire, which takes longer than the
-  // time to the next move.
+  // A classic group can stall for as long as the restarts last. If a member leaves during a rebalance and the
+  // coordinator then moves, the new one still knows that member, and waits for its session to expire, which takes
+  // longer than the time to the next move.
   await post(`${controlUrl}/groups/${name}/wait`, { timeoutMs: CATCH_UP_MS });
   for (const instance of instances) records += instance.count('record');
   const errors = `last errors: ${producer.lastError() ?? 'none'}; ${instances[0]!.lastError() ?? 'none'}`;

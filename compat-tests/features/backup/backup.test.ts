@@ -1,7 +1,7 @@
 /**
- * Backs up Samsa and Apache Kafka while kafkajs commits and aborts transactions and a topic is compacted. Then deletes the
- * source, and restores the backups to their end and to times in the middle. Transaction N writes N to every partition of
- * `orders`, and commits N + 1 as a group offset, so a partial transaction or a wrong offset is visible.
+ * Backs up Samsa and Apache Kafka while kafkajs commits and aborts transactions and a topic is compacted. Then deletes
+ * the source, and restores the backups to their end and to times in the middle. Transaction N writes N to every
+ * partition of `orders`, and commits N + 1 as a group offset, so a partial transaction or a wrong offset is visible.
  * Samsa is backed up to SeaweedFS. `--short` backs it up to a directory instead, and leaves out Apache Kafka.
  */
 
@@ -64,8 +64,8 @@ describe.each<Kind>(isShort ? ['samsa'] : ['samsa', 'kafka'])('from %s', async (
         completeBeforeLast = committed.length;
         ({ warnings } = JSON.parse(await samsa(broker, 'backup', '--to', url, '--json')));
       }
-      // A backup that does not warn must be exact. On a slow machine, compaction can outrun all its passes, and then the
-      // advice in the warning must help.
+      // A backup that does not warn must be exact. On a slow machine, compaction can outrun all its passes, and then
+      // the advice in the warning must help.
       if (warnings.some((warning) => warning.startsWith('keys of state '))) {
         console.log('compaction outran the backup');
         await samsa(broker, 'topic', 'alter', 'state', '-c', 'min.compaction.lag.ms=3600000');

@@ -68,8 +68,8 @@ test(`${count} messages arrive once and not early, despite kills`, async () => {
   });
   await consumer.subscribe({ topics: [TOPIC], fromBeginning: true });
   await consumer.run({
-    // With `autoCommit`, kafkajs commits after every batch regardless of the interval, and the next batch waits for that
-    // commit. The wait would be measured as lateness.
+    // With `autoCommit`, kafkajs commits after every batch regardless of the interval, and the next batch waits for
+    // that commit. The wait would be measured as lateness.
     autoCommit: false,
     autoCommitInterval: 1000,
     async eachBatch({ batch, commitOffsetsIfNecessary }) {

@@ -1,6 +1,6 @@
 /**
- * A queue worker for `kills.test.ts`. Its arguments are the broker addresses, the queue name, the event file and the lock
- * duration. The worker logs each event before acting on it, so no event is lost when the worker is killed.
+ * A queue worker for `kills.test.ts`. Its arguments are the broker addresses, the queue name, the event file and the
+ * lock duration. The worker logs each event before acting on it, so no event is lost when the worker is killed.
  */
 
 import { openSync, writeSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** The Java, librdkafka and franz-go share consumers behave the same on Samsa and, in the full form, on Apache Kafka. */
+/**
+ * The Java, librdkafka and franz-go share consumers behave the same on Samsa and, in the full form, on Apache Kafka.
+ */
 
 import { beforeAll, describe, test } from 'vitest';
 import type { Kind } from '../../harness/broker-process.ts';

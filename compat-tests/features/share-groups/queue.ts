@@ -192,7 +192,10 @@ export class Queue {
     return (await this.#ofGroup('ShareGroupDescribe', 1, { groupIds: [this.group] })).groups[0]!;
   }
 
-  /** Reads the first partition's state from the share coordinator. With the current leader epoch, that has no side effects. */
+  /**
+   * Reads the first partition's state from the share coordinator. With the current leader epoch, that has no side
+   * effects.
+   */
   async state() {
     const ask = retrying(() => this.shareCoordinator());
     const at = (leaderEpoch: number) => ({

@@ -10,8 +10,22 @@ export interface Route {
   readonly isOwn: boolean;
 }
 
-interface Operation {
-  readonly requestBody?: { readonly content: Readonly<Record<string, { readonly example?: object }>> };
+/** The parts of a JSON Schema from which a valid value can be built. */
+export interface JsonSchema {
+  readonly type?: string | readonly string[];
+  readonly anyOf?: readonly JsonSchema[];
+  readonly oneOf?: readonly JsonSchema[];
+  readonly enum?: readonly unknown[];
+  readonly minimum?: number;
+  readonly items?: JsonSchema;
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
+}
+
+export interface Operation {
+  readonly parameters?: readonly { readonly in: string; readonly name: string }[];
+  readonly requestBody?: {
+    readonly content: Readonly<Record<string, { readonly example?: object; readonly schema: JsonSchema }>>;
+  };
 }
 
 export const V2_TYPE = 'application/vnd.kafka.json.v2+json';

@@ -1,13 +1,13 @@
 /**
  * Tests that the work of one step is not the size of the request multiplied by the size of the registry.
- * compat-tests/load/hostile-input/registry.mjs searches for new cases.
+ * compat-tests/load/hostile-input/registry.test.ts searches for new cases.
  */
 import { expect, test, vi } from 'vitest';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { Call } from '../../../src/services/http/schema-registry/call.ts';
 import { sourceOf } from '../../../src/services/schema-registry/parser.ts';
 import { permanentDeletion, sorted } from '../../../src/services/schema-registry/queries.ts';
-import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.ts';
+import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.test.ts';
 import { contextRecord, schemaKey, subjectRecord } from '../../../src/services/schema-registry/store/records.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 

@@ -1,19 +1,24 @@
 /** Writes each kind of expensive record over the Kafka protocol, and reads it through every broker interface. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import WebSocket from 'ws';
+import { WebSocket } from 'ws';
+import type { Broker, BrokerOptions } from '../../../harness/broker.ts';
+import { post } from '../../../harness/http.ts';
 import { GZIP, rawBatch, varint } from '../../../harness/raw/batch.ts';
 import { Raw } from '../../../harness/raw/connection.ts';
 import { until } from '../../../harness/wait.ts';
+import type { Case } from '../case.ts';
 
 /** A record size just below the default value of `http.consume.max.record.bytes`. */
 const largestBytes = 4_190_000;
 /** The maximum time that the test spends reading from a stream. */
 const streamMs = 1000;
 
-function record(offset, value, headerCount = 0) {
+function record(offset: number, value: Buffer, headerCount = 0) {
   const headers = Buffer.alloc(headerCount * 4, Buffer.of(2, 104, 2, 49));
   const fields = Buffer.concat([
     Buffer.of(0, 0),
@@ -27,18 +32,18 @@ function record(offset, value, headerCount = 0) {
   return Buffer.concat([varint(fields.length), fields]);
 }
 
-function batchOf(count, value, headerCount) {
+function batchOf(count: number, value: Buffer, headerCount?: number) {
   const records = Array.from({ length: count }, (_, offset) => record(offset, value, headerCount));
   return rawBatch([gzipSync(Buffer.concat(records))], { count, flags: GZIP });
 }
 
 /** An Avro value for schema ID 1: a list of zeros. */
-function avroList(count) {
+function avroList(count: number) {
   return Buffer.concat([Buffer.of(0, 0, 0, 0, 1), varint(count), Buffer.alloc(count + 1)]);
 }
 
 /** The kinds of expensive record. Each has its own topic, with the same batch in every partition. */
-const kinds = {
+const kinds: Record<string, { what: string; batch(): Buffer; partitions?: number; records?: Buffer }> = {
   huge: { what: 'one record of 33 MB', batch: () => batchOf(1, Buffer.alloc(33_500_000)) },
   control: { what: '4 MB records of control characters', batch: () => batchOf(3, Buffer.alloc(largestBytes, 1)) },
   lists: {
@@ -64,22 +69,22 @@ const kinds = {
   },
 };
 
-async function write({ address }, topic) {
-  const { batch, partitions = 1 } = kinds[topic];
-  kinds[topic].records ??= batch();
+async function write({ address }: { address: string }, topic: string) {
+  const { batch, partitions = 1 } = kinds[topic]!;
+  kinds[topic]!.records ??= batch();
   const client = await Raw.connect(address, { responseTimeoutMs: 120_000 });
   await client.request('CreateTopics', 6, {
     topics: [{ name: topic, numPartitions: partitions, replicationFactor: 1 }],
     timeoutMs: 60_000,
   });
-  const partitionData = Array.from({ length: partitions }, (_, index) => ({ index, records: kinds[topic].records }));
+  const partitionData = Array.from({ length: partitions }, (_, index) => ({ index, records: kinds[topic]!.records! }));
   const { responses } = await client.request('Produce', 9, {
     acks: -1,
     timeoutMs: 60_000,
     topicData: [{ name: topic, partitionData }],
   });
   client.close();
-  const failed = responses[0].partitionResponses.find(({ errorCode }) => errorCode !== 0);
+  const failed = responses[0]!.partitionResponses.find(({ errorCode }) => errorCode !== 0);
   if (failed !== undefined) throw new Error(`Produce: error ${failed.errorCode}`);
 }
 
@@ -87,50 +92,47 @@ async function write({ address }, topic) {
  * Fetches a URL, tolerating a "record too large" error. The REST Proxy returns 500 for oversized records and for
  * non-JSON values.
  */
-async function checkedFetch(url, options, statuses = [200, 413]) {
+async function checkedFetch(url: string, options?: RequestInit, statuses = [200, 413]) {
   const response = await fetch(url, options);
   let bytes = 0;
   try {
-    for await (const chunk of response.body) bytes += chunk.length;
+    for await (const chunk of response.body!) bytes += chunk.length;
   } catch (error) {
-    if (error.name !== 'TimeoutError') throw error;
+    if (!(error instanceof Error && error.name === 'TimeoutError')) throw error;
   }
   if (!statuses.includes(response.status)) throw new Error(`status ${response.status}`);
   return `${response.status}, ${bytes} bytes`;
 }
 
-async function post(url, body, type = 'application/json') {
-  const response = await fetch(url, { method: 'POST', headers: { 'content-type': type }, body: JSON.stringify(body) });
-  if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
-}
-
 /** Reads from a WebSocket until the first message or error frame arrives, and then keeps reading for a short time. */
-async function overWebSocket(url) {
+async function overWebSocket(url: string) {
   const socket = new WebSocket(url.replace('http', 'ws'), { maxPayload: 2 ** 30 });
   let bytes = 0;
-  socket.on('message', (data) => {
+  socket.on('message', (data: Buffer) => {
     bytes += data.length;
   });
   await once(socket, 'open');
   socket.send(permit);
   // Tolerate a timeout, because a queue worker receives no messages if all the records are too large.
   await until('a message', () => bytes > 100, 5000).catch(() => {});
-  await new Promise((resolve) => setTimeout(resolve, streamMs));
+  await sleep(streamMs);
   socket.terminate();
   return `${bytes} bytes`;
 }
 
+type Read = (broker: Broker, topic: string) => Promise<unknown>;
+
 const permit = JSON.stringify({ type: 'permit', count: 10_000 });
 const consume =
-  (query) =>
+  (query: string): Read =>
   ({ url }, topic) =>
     checkedFetch(`${url}/consume?topic=${topic}&max=10000&format=json&${query}`);
 
 /** The ways to read a topic. The console uses `order=newest`, `search`, `decode` and server-sent events. */
-const ways = {
+const ways: Record<string, Read> = {
   async Fetch({ address }, topic) {
     const client = await Raw.connect(address);
-    const partitions = Array.from({ length: kinds[topic].partitions ?? 1 }, (_, partition) => ({
+    const partitions = Array.from({ length: kinds[topic]!.partitions ?? 1 }, (_, partition) => ({
       partition,
       partitionMaxBytes: 2 ** 20,
     }));
@@ -149,9 +151,13 @@ const ways = {
   WebSocket: ({ url }, topic) => overWebSocket(`${url}/topics/${topic}/consume/ws?offset=earliest&format=json`),
   async 'REST Proxy'({ url }, topic) {
     const [type, instance] = ['application/vnd.kafka.v2+json', `${url}/consumers/rest/instances/one`];
-    await post(`${url}/consumers/rest`, { name: 'one', format: 'json', 'auto.offset.reset': 'earliest' }, type);
-    const partitions = Array.from({ length: kinds[topic].partitions ?? 1 }, (_, partition) => ({ topic, partition }));
-    await post(`${instance}/assignments`, { partitions }, type);
+    await post(
+      `${url}/consumers/rest`,
+      { name: 'one', format: 'json', 'auto.offset.reset': 'earliest' },
+      { 'content-type': type },
+    );
+    const partitions = Array.from({ length: kinds[topic]!.partitions ?? 1 }, (_, partition) => ({ topic, partition }));
+    await post(`${instance}/assignments`, { partitions }, { 'content-type': type });
     const result = await checkedFetch(`${instance}/records?timeout=1000`, {}, [200, 413, 500]);
     await fetch(instance, { method: 'DELETE' });
     return result;
@@ -161,8 +167,8 @@ const ways = {
   'queue WebSocket': ({ url }, topic) => overWebSocket(`${url}/queues/w/ws?topic=${topic}&format=json`),
 };
 
-/** Starts an embedded broker in a child process, with the same interface as `startSamsa`. */
-async function startEmbedded({ nodeArgs }) {
+/** Starts an embedded broker in a child process. */
+export async function startEmbedded({ nodeArgs = [] }: BrokerOptions) {
   const child = spawn(process.execPath, [
     ...nodeArgs,
     fileURLToPath(new URL('../embedded-reader.mjs', import.meta.url)),
@@ -175,39 +181,43 @@ async function startEmbedded({ nodeArgs }) {
     });
   return {
     address: await until('the embedded broker', () => /^at (\S+)$/m.exec(log)?.[1]),
-    pid: child.pid,
-    log: () => log,
-    read(topic) {
+    pid: child.pid!,
+    get log() {
+      return log;
+    },
+    read(topic: string) {
       child.stdin.write(`${topic}\n`);
       return until('the read', () => /^read (.*)$/m.exec(log)?.[1], 120_000);
     },
-    async stop() {
+    async close() {
       child.kill('SIGKILL');
       await exited;
     },
   };
 }
 
-export default Object.entries(kinds).flatMap(([topic, { what }]) => [
-  {
+export const heavyReads = Object.entries(kinds).map(
+  ([topic, { what }]): Case => ({
     name: `reads of ${what}`,
     async prepare(broker) {
-      kinds[topic].records ??= kinds[topic].batch();
+      kinds[topic]!.records ??= kinds[topic]!.batch();
       const schema = JSON.stringify({ type: 'array', items: 'int' });
       await post(`${broker.url}/subjects/avro-value/versions`, { schema });
     },
     run: {
       Produce: (broker) => write(broker, topic),
-      ...Object.fromEntries(Object.entries(ways).map(([way, read]) => [way, (broker) => read(broker, topic)])),
+      ...Object.fromEntries(Object.entries(ways).map(([way, read]) => [way, (broker: Broker) => read(broker, topic)])),
     },
-  },
-  {
+  }),
+);
+
+export const embeddedReads = Object.entries(kinds).map(
+  ([topic, { what }]): Case<Awaited<ReturnType<typeof startEmbedded>>> => ({
     name: `embedded reads of ${what}`,
-    start: startEmbedded,
     // The memory limit is higher for this topic, because the program that embeds the broker holds two copies of the 33
     // MB record itself.
     memoryLimitMb: topic === 'huge' ? 800 : undefined,
     prepare: (broker) => write(broker, topic),
     run: (broker) => broker.read(topic),
-  },
-]);
+  }),
+);

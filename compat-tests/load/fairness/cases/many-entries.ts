@@ -1,7 +1,10 @@
 /**
  * For each API, sends one request with hundreds of thousands of entries, most of which refer to nonexistent resources.
  */
-import { exchange, framed } from '../load.mjs';
+
+import type { ApiName, RequestOf } from '../../../harness/raw/connection.ts';
+import type { Case } from '../case.ts';
+import { exchange, framed } from '../load.ts';
 
 const mostEntries = 500_000;
 /** The broker rejects a request that changes cluster metadata if it has more entries than this. */
@@ -13,11 +16,15 @@ const withAcls = {
   ],
 };
 
-const named = (i) => ({ name: `name-${i}` });
-const partition = (i) => ({ partitionIndex: i });
+const named = (i: number) => ({ name: `name-${i}` });
+const partition = (i: number) => ({ partitionIndex: i });
 
 /** For each API, the version and a function that builds the request. `many` generates its entries. */
-const requests = {
+type Requests = {
+  [Api in ApiName]?: [version: number, body: (many: <T>(make: (i: number) => T) => T[]) => RequestOf<Api>];
+};
+
+const requests: Requests = {
   Produce: [
     9,
     (many) => ({ acks: 1, topicData: [{ name: 'a', partitionData: many((index) => ({ index, records: null })) }] }),
@@ -106,7 +113,7 @@ const requests = {
 };
 
 /** The APIs that change the cluster's metadata. */
-const changes = {
+const changes: Requests = {
   CreateTopics: [
     7,
     (many) => ({ validateOnly: true, topics: many((i) => ({ ...named(i), numPartitions: 1, replicationFactor: 5 })) }),
@@ -157,13 +164,13 @@ const changes = {
   UpdateFeatures: [2, (many) => ({ featureUpdates: many((i) => ({ feature: `feature-${i}`, maxVersionLevel: 1 })) })],
 };
 
-function caseOf([api, [version, body]], entries) {
+function caseOf([api, [version, body]]: [string, NonNullable<Requests[ApiName]>], entries: number) {
   return {
     name: `${api} with ${entries} entries`,
     broker: api.endsWith('Acls') ? withAcls : {},
     async run({ address }) {
       const request = framed(
-        api,
+        api as ApiName,
         version,
         body((make) => Array.from({ length: entries }, (_, i) => make(i))),
       );
@@ -171,10 +178,10 @@ function caseOf([api, [version, body]], entries) {
       const bytes = await exchange(address, request);
       return `${(request.length / 1e6).toFixed(1)} MB request, response of ${(bytes / 1e6).toFixed(1)} MB after ${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
     },
-  };
+  } satisfies Case;
 }
 
-export default [
+export const manyEntries = [
   ...Object.entries({ ...requests, ...changes }).map((each) => caseOf(each, mostEntries)),
   ...Object.entries(changes).map((each) => caseOf(each, mostChanges)),
 ];

@@ -2,16 +2,21 @@
  * Test cases with batches that are expensive to validate. Most of the batches expand from 0.03 MB to 33 MB when
  * decompressed.
  */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
+import type { Broker } from '../../../harness/broker.ts';
+import type { BodyOf } from '../../../harness/http.ts';
 import { GZIP, rawBatch, varint } from '../../../harness/raw/batch.ts';
 import { Raw } from '../../../harness/raw/connection.ts';
+import type { Case } from '../case.ts';
 
 const recordCount = 33;
 const valueBytes = 1_000_000;
 const topic = 'compressed';
 const responseTimeoutMs = 120_000;
 
-let batch;
+let batch: Buffer;
 
 /** Builds a batch of records that have the same key and large values. */
 function heldBatch() {
@@ -39,7 +44,7 @@ function smallRecords() {
   return rawBatch([Buffer.concat(records)], { count: records.length });
 }
 
-async function createTopic({ address }, configs = {}, numPartitions = 1) {
+async function createTopic({ address }: Broker, configs: Record<string, string> = {}, numPartitions = 1) {
   batch ??= heldBatch();
   const client = await Raw.connect(address, { responseTimeoutMs });
   const { topics } = await client.request('CreateTopics', 6, {
@@ -52,27 +57,27 @@ async function createTopic({ address }, configs = {}, numPartitions = 1) {
     timeoutMs: 10_000,
   });
   client.close();
-  if (topics[0].errorCode !== 0) throw new Error(`CreateTopics: ${topics[0].errorMessage}`);
+  if (topics[0]!.errorCode !== 0) throw new Error(`CreateTopics: ${topics[0]!.errorMessage}`);
 }
 
 /** Produces the batch to `partitions` partitions in one request, and returns the error codes. */
-async function produce({ address }, partitions = 1, records = batch) {
+async function produce({ address }: Broker, partitions = 1, records = batch) {
   const client = await Raw.connect(address, { responseTimeoutMs });
   const { responses } = await client.request('Produce', 9, {
     ...{ transactionalId: null, acks: -1, timeoutMs: 60_000 },
     topicData: [{ name: topic, partitionData: Array.from({ length: partitions }, (_, index) => ({ index, records })) }],
   });
   client.close();
-  return responses[0].partitionResponses.map(({ errorCode }) => errorCode);
+  return responses[0]!.partitionResponses.map(({ errorCode }) => errorCode);
 }
 
-function expectAll(codes, expected) {
+function expectAll(codes: number[], expected: number) {
   if (!codes.every((code) => code === expected)) throw new Error(`Produce: errors ${codes}, not ${expected}`);
 }
 
 const messageTooLarge = 10;
 
-export default [
+export const heavyBatches: Case[] = [
   {
     name: 'ninety batches of small records in one request',
     prepare: (broker) => createTopic(broker, {}, 90),
@@ -92,17 +97,19 @@ export default [
           const client = await Raw.connect(address, { responseTimeoutMs });
           const response = await client.request('ListOffsets', 7, { replicaId: -1, topics });
           client.close();
-          return response.topics[0].partitions[0].offset;
+          return response.topics[0]!.partitions[0]!.offset;
         }),
       );
       if (found.some((offset) => offset !== 0)) throw new Error(`ListOffsets: ${found}`);
     },
   },
-  ...[8, 20].map((count) => ({
-    name: `${count} batches that decompress to 33 MB, produced to a compacted topic in one request`,
-    prepare: (broker) => createTopic(broker, { 'cleanup.policy': 'compact' }, count),
-    run: async (broker) => expectAll(await produce(broker, count), 0),
-  })),
+  ...[8, 20].map(
+    (count): Case => ({
+      name: `${count} batches that decompress to 33 MB, produced to a compacted topic in one request`,
+      prepare: (broker) => createTopic(broker, { 'cleanup.policy': 'compact' }, count),
+      run: async (broker) => expectAll(await produce(broker, count), 0),
+    }),
+  ),
   {
     name: 'four batches that decompress to 33 MB, produced to a topic that stores them uncompressed',
     prepare: (broker) => createTopic(broker, { 'compression.type': 'uncompressed' }, 4),
@@ -118,7 +125,7 @@ export default [
       const counts = await Promise.all(
         Array.from({ length: 4 }, async () => {
           const response = await fetch(`${url}/consume?topic=${topic}&max=3&format=base64`);
-          return response.ok ? (await response.json()).messages.length : response.status;
+          return response.ok ? ((await response.json()) as BodyOf<'page'>).messages.length : response.status;
         }),
       );
       return `responses ${counts}`;
@@ -137,7 +144,7 @@ export default [
     async run(broker) {
       for (let round = 0; round < 3; round++) {
         expectAll(await produce(broker), 0);
-        await new Promise((resolve) => setTimeout(resolve, 1500));
+        await sleep(1500);
       }
     },
   },

@@ -1,42 +1,49 @@
 /** The attacks on each Kafka API, derived from its request schema. */
+
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from 'samsa-kafka/protocol';
-import { framed } from '../fairness/load.mjs';
-import { password } from './target.mjs';
+import { decodeResponse } from '../../../protocol/frames.ts';
+import { longName, PATTERNS } from '../../../test/fuzz/corpus/hostile.ts';
+import { FUZZ_SIZES, requestVariants, type Variant } from '../../../test/fuzz/variants.ts';
+import type { ApiName, RequestOf } from '../../harness/raw/connection.ts';
+import { framed } from '../fairness/load.ts';
+import { type Attack, type Row, times } from './row.ts';
+import { password } from './target.ts';
 
-const sizes = { longNames: 600, requests: 200, entries: 20_000 };
+export type WhileUnread = (socket: Socket) => Promise<unknown>;
+
+const sizes = { ...FUZZ_SIZES, longNames: 600, requests: 200, entries: 20_000 };
 /** How many connections send a request without reading its response, and how long they stay open. */
 const unread = { connections: 40, ms: 2000 };
 const responseTimeoutMs = 60_000;
-const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-export function kafkaRows(corpus) {
+export function kafkaRows(): Row[] {
   return apis.map(({ request, response }) => {
-    const api = request.name.replace(/Request$/, '');
-    const listener = request.listeners.includes('broker') ? 'broker' : 'controller';
+    const api = request.name.replace(/Request$/, '') as ApiName;
+    const listener = request.listeners?.includes('broker') ? 'broker' : 'controller';
     return {
       name: api,
       async *attacks(target) {
         const scene = await target.newScene();
-        const { version, valid, variants } = corpus.requestVariants(request, scene, sizes);
-        const attack = (name, frames) => ({
+        const { version, valid, variants } = requestVariants(request, scene, sizes);
+        const attack = (name: string, frames: Buffer[]): Attack => ({
           name,
           async send(user) {
-            const responses = await exchange(target.ports[listener], user, frames, api.startsWith('Sasl') && api);
+            const responses = await exchange(target.ports[listener], user, frames, api);
             // Decode only the first and the last response, because decoding all of them would take most of the run
             // time.
-            const ends = responses.length > 2 ? [responses[0], responses.at(-1)] : responses;
-            const codes = ends.map((frame) => errorName(firstError(corpus.decodeResponse(response, version, frame))));
+            const ends = responses.length > 2 ? [responses[0]!, responses.at(-1)!] : responses;
+            const codes = ends.map((frame) => errorName(firstError(decodeResponse(response, version, frame))));
             return responses.length < frames.length ? [...codes, 'closed'] : codes;
           },
         });
-        const clientIds = times(sizes.longNames / 20, (i) => framed(api, version, valid, corpus.longName(i)));
+        const clientIds = times(sizes.longNames / 20, (i) => framed(api, version, valid, longName(i)));
         yield attack('colliding client IDs', clientIds);
-        for (const { name, bodies } of [...variants, ...(special[api]?.(valid, corpus) ?? [])]) {
+        for (const { name, bodies } of [...variants, ...(special[api]?.(valid) ?? [])]) {
           try {
-            const frames = bodies().map((body) => framed(api, version, body));
+            const frames = bodies().map((body) => framed(api, version, body as RequestOf<ApiName>));
             yield attack(name, frames);
             if (name.startsWith('many entries') && !/of (249|4096) /.test(name) && !api.startsWith('Sasl')) {
               yield { name: `unread: ${name}`, send: (user) => neverRead(target.ports[listener], user, frames) };
@@ -56,28 +63,28 @@ export function kafkaRows(corpus) {
  * Handwritten attacks that cannot be derived from a request schema: malicious values nested in byte fields or configs,
  * and small requests that make the broker store a lot of state.
  */
-const special = {
-  Metadata: (valid, { longName }) => [
+const special: { [Api in ApiName]?: (valid: RequestOf<Api>) => Variant<RequestOf<Api>>[] } = {
+  Metadata: (valid) => [
     {
       name: '1,900 colliding names',
       bodies: () => [{ ...valid, topics: times(1900, (i) => ({ name: longName(i) })) }],
     },
   ],
-  Produce: (valid, { longName }) => {
+  Produce: (valid) => {
     const headers = times(55, (i) => ({ key: longName(i), value: null }));
     const partitionData = [{ index: 0, records: buildBatch([{ timestamp: 1, key: null, value: null, headers }]) }];
-    const body = { ...valid, topicData: [{ ...valid.topicData[0], partitionData }] };
+    const body = { ...valid, topicData: [{ ...valid.topicData?.[0], partitionData }] };
     return [{ name: 'colliding header names', bodies: () => times(10, () => body) }];
   },
-  JoinGroup: (valid, { longName }) => {
+  JoinGroup: (valid) => {
     const topics = times(sizes.longNames, longName);
-    const subscription = encodeWhole(messageNamed('ConsumerProtocolSubscription'), 0, { topics, userData: null });
+    const subscription = encodeWhole(messageNamed('ConsumerProtocolSubscription')!, 0, { topics, userData: null });
     const protocols = [{ name: 'range', metadata: Buffer.concat([Buffer.alloc(2), subscription]) }];
     // A static member joins in a single request, without the MEMBER_ID_REQUIRED round trip.
     const body = { ...valid, groupId: `${valid.groupId}-static`, groupInstanceId: 'static', protocols };
     return [{ name: 'colliding names in the subscription', bodies: () => [body] }];
   },
-  IncrementalAlterConfigs: (_, { PATTERNS }) =>
+  IncrementalAlterConfigs: () =>
     Object.entries(PATTERNS).map(([name, pattern]) => {
       const configs = [{ name: 'match', configOperation: 0, value: `client_id=${pattern}` }];
       const resources = [{ resourceType: 16, resourceName: 'metrics', configs }];
@@ -94,15 +101,15 @@ const special = {
   },
 };
 
-function largeSubscriptions(valid) {
-  const join = (member) => {
+function largeSubscriptions(valid: RequestOf<'ShareGroupHeartbeat'>) {
+  const join = (member: number) => {
     const subscribedTopicNames = times(sizes.entries, (i) => `${member}-${i}`);
     return { ...valid, groupId: `${valid.groupId}-large`, memberId: `m${member}`, subscribedTopicNames };
   };
   return [{ name: '20 members with large subscriptions', bodies: () => times(20, join) }];
 }
 
-async function neverRead(port, user, frames) {
+async function neverRead(port: number, user: string, frames: Buffer[]) {
   const until = sleep(unread.ms);
   await Promise.all(times(unread.connections, () => exchange(port, user, frames, undefined, () => until)));
   // A request on another connection waits behind the abandoned ones, which would otherwise affect the next attack.
@@ -110,7 +117,7 @@ async function neverRead(port, user, frames) {
   return [];
 }
 
-function firstError(value) {
+function firstError(value: unknown): number {
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return 0;
   for (const [name, inner] of Object.entries(value)) {
     const code = name.endsWith('rrorCode') ? inner : firstError(inner);
@@ -122,11 +129,16 @@ function firstError(value) {
 /**
  * Authenticates, pipelines the frames, and resolves with the responses that arrive before the broker closes the
  * connection.
- * @param frames a function among them is called for its frame once all earlier responses have arrived
- * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
+ * @param stopBefore if this is a SASL API, authentication stops before this step and the frames are sent in its place
  * @param unreadUntil if set, no response is read, and the connection is reset when this function's promise resolves
  */
-export async function exchange(port, user, frames, stopBefore, unreadUntil) {
+export async function exchange(
+  port: number,
+  user: string,
+  frames: Buffer[],
+  stopBefore?: ApiName,
+  unreadUntil?: WhileUnread,
+): Promise<Buffer[]> {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   let isLate = false;
   socket.setNoDelay().setTimeout(responseTimeoutMs, () => {
@@ -139,7 +151,7 @@ export async function exchange(port, user, frames, stopBefore, unreadUntil) {
     for (const [api, version, body] of [
       ['SaslHandshake', 1, { mechanism: 'PLAIN' }],
       ['SaslAuthenticate', 2, { authBytes: Buffer.from(`\0${user}\0${password}`) }],
-    ]) {
+    ] as const) {
       if (api === stopBefore) break;
       socket.write(framed(api, version, body));
       const { value } = await responses.next();
@@ -147,14 +159,8 @@ export async function exchange(port, user, frames, stopBefore, unreadUntil) {
       // longer than the SaslHandshake header.
       if (value?.readInt16BE(3 + version) !== 0) throw new Error(`${api} failed for ${user}`);
     }
-    const received = [];
-    for (const [at, frame] of frames.entries()) {
-      if (typeof frame !== 'function') socket.write(frame);
-      else {
-        while (received.length < at) received.push((await responses.next()).value);
-        socket.write(frame());
-      }
-    }
+    const received: Buffer[] = [];
+    for (const frame of frames) socket.write(frame);
     if (unreadUntil !== undefined)
       return await unreadUntil(socket)
         .then(() => socket.resetAndDestroy())
@@ -167,8 +173,9 @@ export async function exchange(port, user, frames, stopBefore, unreadUntil) {
   }
 }
 
-async function* framesOf(socket) {
-  let [chunks, length, needed] = [[], 0, 4];
+async function* framesOf(socket: Socket): AsyncGenerator<Buffer, undefined> {
+  let chunks: Buffer[] = [];
+  let [length, needed] = [0, 4];
   try {
     for await (const chunk of socket) {
       chunks.push(chunk);
@@ -184,6 +191,7 @@ async function* framesOf(socket) {
       [chunks, length] = [[bytes], bytes.length];
     }
   } catch (error) {
-    if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes(error.code)) throw error;
+    if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes((error as NodeJS.ErrnoException).code ?? ''))
+      throw error;
   }
 }

@@ -2,7 +2,10 @@
  * A test case in which clients send only part of a large request and then stall, which ties up the broker's request
  * memory.
  */
+
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Case } from '../case.ts';
 
 const connections = 3;
 /** The largest request that the broker accepts (`socket.request.max.bytes`). */
@@ -11,7 +14,7 @@ const sentBytes = 0.95 * requestBytes;
 /** How long the test observes the broker, which disconnects stalled clients after 5 s. */
 const watchMs = 10_000;
 
-export default {
+export const stalledRequests: Case = {
   name: `${connections} clients stall after sending 95 MB of a 100 MB request`,
   async run({ address }) {
     const size = Buffer.alloc(4);
@@ -22,7 +25,7 @@ export default {
       socket.write(part);
       return socket;
     });
-    await new Promise((resolve) => setTimeout(resolve, watchMs));
+    await sleep(watchMs);
     for (const socket of sockets) socket.destroy();
   },
 };

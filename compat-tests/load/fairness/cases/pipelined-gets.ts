@@ -1,6 +1,9 @@
 /** A test case in which HTTP clients pipeline thousands of requests and then disconnect. */
-import { readFileSync } from 'node:fs';
+
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cpuMsOf } from '../../../harness/proc.ts';
+import type { Case } from '../case.ts';
 
 const connections = 200;
 const requests = 5_000;
@@ -8,10 +11,8 @@ const soonMs = 3_000;
 const watchMs = 1_000;
 /** The allowed increase in the broker's CPU usage after the load, as a fraction of a core. */
 const moreShare = 0.1;
-/** The number of Linux clock ticks per second. /proc reports CPU time in these ticks. */
-const ticksPerSecond = 100;
 
-export default {
+export const pipelinedGets: Case = {
   name: `${connections} connections pipeline ${requests} GETs each and hang up`,
   async run({ url, pid }) {
     const shareBefore = await processorShare(pid);
@@ -25,22 +26,17 @@ export default {
         });
       }),
     );
-    await new Promise((resolve) => setTimeout(resolve, soonMs));
+    await sleep(soonMs);
     const share = await processorShare(pid);
-    const percent = (of) => `${(100 * of).toFixed(0)} %`;
+    const percent = (of: number) => `${(100 * of).toFixed(0)} %`;
     const report = `uses ${percent(share)} of a core ${soonMs / 1000} s later, ${percent(shareBefore)} before`;
     if (share > shareBefore + moreShare) throw new Error(report);
     return report;
   },
 };
 
-async function processorShare(pid) {
-  const before = processorSeconds(pid);
-  await new Promise((resolve) => setTimeout(resolve, watchMs));
-  return (processorSeconds(pid) - before) / (watchMs / 1000);
-}
-
-function processorSeconds(pid) {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+async function processorShare(pid: number) {
+  const before = cpuMsOf(pid);
+  await sleep(watchMs);
+  return (cpuMsOf(pid) - before) / watchMs;
 }

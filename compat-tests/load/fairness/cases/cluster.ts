@@ -2,21 +2,23 @@
  * A test case in which the node that runs the active controller receives expensive requests while another broker sends
  * it heartbeats.
  */
+
 import assert from 'node:assert/strict';
-import { startSamsa } from '../../../harness/broker.ts';
+import { startBroker } from '../../../harness/broker.ts';
 import { freePort } from '../../../harness/ports.ts';
 import { until } from '../../../harness/wait.ts';
-import describeConfigs from './describe-configs.mjs';
-import manyEntries from './many-entries.mjs';
+import type { Case } from '../case.ts';
+import { describeConfigs } from './describe-configs.ts';
+import { manyEntries } from './many-entries.ts';
 
 const port = await freePort();
 const controller = `127.0.0.1:${await freePort()}`;
-const loads = [describeConfigs, manyEntries.find(({ name }) => name.startsWith('Fetch '))];
+const loads = [describeConfigs, manyEntries.find(({ name }) => name.startsWith('Fetch '))!];
 
-export default {
+export const clusterHeartbeats: Case = {
   name: 'heavy requests concurrent with cluster heartbeats',
   broker: {
-    home: { port },
+    port,
     settings: [
       `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`,
       'controller.listener.names=CONTROLLER',
@@ -25,7 +27,7 @@ export default {
     ],
   },
   async run(broker) {
-    const other = await startSamsa({
+    const other = await startBroker({
       settings: [
         'process.roles=broker',
         'node.id=2',
@@ -35,16 +37,16 @@ export default {
     });
     try {
       for (const load of loads) await load.run(broker);
-      assert.doesNotMatch(broker.log(), /fencing a broker: /);
+      assert.doesNotMatch(broker.log, /fencing a broker: /);
     } finally {
-      await other.stop();
+      await other.close();
     }
     // To validate the test itself, check that the controller does detect a broker that really misses its heartbeats.
-    const silent = await startSamsa({
+    const silent = await startBroker({
       settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
     });
-    process.kill(silent.pid, 'SIGSTOP');
-    await until('the silent broker to be fenced', () => /fencing a broker: /.test(broker.log()));
+    silent.signal('SIGSTOP');
+    await until('the silent broker to be fenced', () => /fencing a broker: /.test(broker.log));
     await silent.kill();
   },
 };

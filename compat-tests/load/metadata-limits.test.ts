@@ -1,24 +1,32 @@
 /**
  * Checks the metadata of 100,000 partitions: the image's memory use, and that neither a start from a snapshot nor the
- * creation of one more topic stalls. Run by `npm run test:compat -- metadata-limits`.
+ * creation of one more topic stalls.
  */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
-import { defaultSnapshotConfig } from '../../../src/broker/metadata/snapshot-generator.ts';
-import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
-import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
-import { systemRandom } from '../../../src/common/platform/random.ts';
-import { requestsTo } from '../../support/controller.ts';
-import { config, startLife, startNode } from './test-node.ts';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { beforeAll, test } from 'vitest';
+import type { MetadataNodeOptions } from '../../src/broker/metadata/metadata-node.ts';
+import { defaultSnapshotConfig } from '../../src/broker/metadata/snapshot-generator.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
+import { config, startLife, startNode } from '../../test/broker/metadata/test-node.ts';
+import { requestsTo } from '../../test/support/controller.ts';
+import { temporaryDirectory } from '../harness/cleanup.ts';
+import { HANG_MS, STALL_MS } from '../harness/wait.ts';
 
 const TOPICS = 1000;
 const PARTITIONS = 100;
-const LIMITS = { 'image, MB': 250, 'start from a snapshot, ms': 60_000, 'one topic created, median ms': 5000 } as const;
 
-const directory = mkdtempSync(join(tmpdir(), 'samsa-metadata-limits-'));
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+
+const directory = temporaryDirectory('metadata-limits');
 const clock = new SystemClock();
 const options: MetadataNodeOptions = {
   nodeId: 1,
@@ -43,7 +51,7 @@ const topic = (name: string, numPartitions: number) => ({
 });
 
 function heapMb(): number {
-  globalThis.gc?.();
+  collectGarbage();
   return process.memoryUsage().heapUsed / 2 ** 20;
 }
 
@@ -53,7 +61,9 @@ function snapshots(): string[] {
   );
 }
 
-try {
+let found: { imageMb: number; startMs: number; medianCreateMs: number };
+
+beforeAll(async () => {
   const first = await startNode(options);
   const life = await startLife(first, options);
   for (let at = 0; at < TOPICS; at += 50) {
@@ -80,17 +90,12 @@ try {
   if (second.image().topicsByName.size !== TOPICS + 21) throw new Error('topics are missing');
   await second.close();
 
-  const found = {
-    'image, MB': imageMb,
-    'start from a snapshot, ms': startMs,
-    'one topic created, median ms': tookMs.sort((a, b) => a - b)[10]!,
-  };
-  for (const [what, limit] of Object.entries(LIMITS)) {
-    const value = found[what as keyof typeof LIMITS];
-    const isMet = value <= limit;
-    console.log(`${isMet ? 'ok' : 'not ok'} ${what}: ${value.toFixed(1)} (at most ${limit})`);
-    if (!isMet) process.exitCode = 1;
-  }
-} finally {
-  rmSync(directory, { recursive: true });
-}
+  found = { imageMb, startMs, medianCreateMs: tookMs.sort((a, b) => a - b)[10]! };
+  console.log(found);
+});
+
+test('the image takes at most 250 MB', () => assert.ok(found.imageMb <= 250));
+
+test('a start from a snapshot does not hang', () => assert.ok(found.startMs <= HANG_MS));
+
+test('the creation of one more topic does not stall', () => assert.ok(found.medianCreateMs <= STALL_MS));

@@ -2,36 +2,47 @@
  * Attacks on delayed messages, queues, mirrors and restores, in which a small input asks for much memory or storage.
  * Each row gets a new broker, and must produce its `expected` outcome for the user with all permissions.
  */
-import { execFile } from 'node:child_process';
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildBatch, errorName, messageNamed } from 'samsa-kafka/protocol';
-import { root } from '../../../scripts/project.mjs';
+import { buildBatch, errorName, type NewRecord } from 'samsa-kafka/protocol';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
+import { ARCHIVES, editBackup } from '../../../test/fuzz/corpus/archives.ts';
+import { longName } from '../../../test/fuzz/corpus/hostile.ts';
+import { expandingBatch, SOURCES, startSource } from '../../../test/fuzz/corpus/sources.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { exec, samsaCommand } from '../../harness/commands.ts';
+import type { BodyOf } from '../../harness/http.ts';
 import { until } from '../../harness/wait.ts';
-import { framed } from '../fairness/load.mjs';
-import { exchange } from './kafka-rows.mjs';
-import { password, users } from './target.mjs';
+import { framed, unframed } from '../fairness/load.ts';
+import { exchange, type WhileUnread } from './kafka-rows.ts';
+import { type Attack, type Code, type Row, times } from './row.ts';
+import { password, type Target, users } from './target.ts';
 
-const times = (length, make) => Array.from({ length }, (_, i) => make(i));
+/** Prepares an attack, and returns the function that sends it as a user. */
+type Prepare = (target: Target, topic: string) => Attack['send'] | Promise<Attack['send']>;
+
 const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('3600000') }];
-const zstd = (records) => buildBatch(records, { compression: 'zstd' });
-const recordOf = (fields) => ({ timestamp: Date.now(), key: null, value: null, ...fields });
+const zstd = (records: NewRecord[]) => buildBatch(records, { compression: 'zstd' });
+const recordOf = (fields: Partial<NewRecord>): NewRecord => ({
+  timestamp: Date.now(),
+  key: null,
+  value: null,
+  ...fields,
+});
 
-const authorization = (user) => `Basic ${btoa(`${user}:${password}`)}`;
-const http = ({ url }, user, method, path, body) =>
+const authorization = (user: string) => `Basic ${btoa(`${user}:${password}`)}`;
+const http = ({ url }: Target, user: string, method: string, path: string, body?: object) =>
   fetch(url + path, {
     method,
     headers: { authorization: authorization(user), ...(body && { 'content-type': 'application/json' }) },
-    body: body && JSON.stringify(body),
+    body: JSON.stringify(body),
   });
 
 /** Receives from a queue repeatedly without acknowledging anything, and resolves with the HTTP statuses. */
-async function receiveAll(target, user, queue, requests) {
+async function receiveAll(target: Target, user: string, queue: string, requests: number) {
   const statuses = [];
   while (statuses.length < requests) {
     const response = await http(target, user, 'POST', `/queues/${queue}/receive?max=16&wait=3000`);
@@ -42,7 +53,7 @@ async function receiveAll(target, user, queue, requests) {
 }
 
 /** Sends a request, and reads only the start of the response. A WebSocket grants 500 permits. */
-function stall({ url }, user, request) {
+function stall({ url }: Target, user: string, request: string): Promise<{ socket: Socket; status: number }> {
   const { hostname, port, host } = new URL(url);
   const isWebSocket = request.includes('/ws');
   const upgrade = [
@@ -57,10 +68,10 @@ function stall({ url }, user, request) {
     `Authorization: ${authorization(user)}`,
     ...(isWebSocket ? upgrade : []),
   ];
-  const socket = connect(port, hostname).on('error', () => {});
+  const socket = connect(Number(port), hostname).on('error', () => {});
   socket.write(`${head.join('\r\n')}\r\n\r\n`);
   return new Promise((resolve) => {
-    socket.once('data', (start) => {
+    socket.once('data', (start: Buffer) => {
       const permit = Buffer.from('{"type":"permit","count":500}');
       if (isWebSocket) socket.write(Buffer.concat([Buffer.from([0x81, 0x80 | permit.length, 0, 0, 0, 0]), permit]));
       resolve({ socket: socket.pause(), status: Number(String(start.subarray(9, 12))) });
@@ -69,7 +80,7 @@ function stall({ url }, user, request) {
 }
 
 /** Runs the CLI, and resolves with its output whatever the exit code. */
-function samsa({ ports }, user, ...args) {
+async function samsa({ ports }: Target, user: string, ...args: string[]) {
   const sasl = [
     'security.protocol=SASL_PLAINTEXT',
     'sasl.mechanism=PLAIN',
@@ -77,133 +88,138 @@ function samsa({ ports }, user, ...args) {
     `sasl.password=${password}`,
   ];
   const options = ['-b', `127.0.0.1:${ports.broker}`, ...sasl.flatMap((each) => ['-X', each])];
-  return new Promise((resolve) => {
-    execFile(process.execPath, [join(root, 'dist/cli/main.js'), ...args, ...options], (_, out, err) =>
-      resolve(out + err),
-    );
-  });
+  const { out, err } = await exec(samsaCommand(...args, ...options));
+  return out + err;
 }
 
-export function featureRows(corpus) {
-  /** Sends one request for each list of batches, and resolves with the error names, and `throttled` if it was. */
-  const produce = async ({ ports }, user, name, requests, index = 0) => {
-    const frames = requests.map((batches) => {
-      const topicData = [{ name, partitionData: batches.map((records) => ({ index, records })) }];
-      return framed('Produce', 9, { acks: -1, timeoutMs: 60_000, topicData });
-    });
-    return (await exchange(ports.broker, user, frames)).flatMap((frame) => {
-      const { responses, throttleTimeMs } = corpus.decodeResponse(messageNamed('ProduceResponse'), 9, frame);
-      const errors = responses[0].partitionResponses.map(({ errorCode }) => errorName(errorCode));
-      return throttleTimeMs > 0 ? [...errors, 'throttled'] : errors;
-    });
-  };
-  /** `prepare` returns the function that sends the attack as a user. */
-  const row = (name, expected, prepare) => ({
-    name,
-    expected,
-    async *attacks(target) {
-      yield { name, send: await prepare(target, (await target.newScene()).name) };
-    },
+/** Sends one request for each list of batches, and resolves with the error names, and `throttled` if it was. */
+const produce = async ({ ports }: Target, user: string, name: string, requests: Buffer[][], index = 0) => {
+  const frames = requests.map((batches) => {
+    const topicData = [{ name, partitionData: batches.map((records) => ({ index, records })) }];
+    return framed('Produce', 9, { acks: -1, timeoutMs: 60_000, topicData });
   });
-  /** Keeps the cleaner, the thread for large jobs and the shared threads busy, each with the largest batches it takes. */
-  const mixedDecompression = async (target, topic) => {
-    const create = (name, configs) => http(target, users[1], 'POST', '/topics', { name, partitions: 3, configs });
-    await create('compacted', { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' });
-    await create('converted', { 'compression.type': 'snappy', 'max.message.bytes': '5000' });
-    const batchOf = (bytes, key = 'k') =>
-      zstd([1, bytes].map((size) => recordOf({ key: Buffer.from(key), value: Buffer.alloc(size) })));
-    const [large, shared] = [batchOf(104_800_000), batchOf(2_090_000)];
-    await produce(target, users[1], topic, [[large]]);
-    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
-    return async (user) => {
-      const send = (name, batch, index) => produce(target, user, name, [[batch]], index);
-      const codes = new Set();
-      for (const key of 'abcd') for (const code of await send('compacted', batchOf(104_800_000, key))) codes.add(code);
-      if (user !== users[1]) return [...codes];
-      const isCompacted = () => /compacted-0.*compacted a log/.test(target.log());
-      const endMs = performance.now() + 120_000;
-      const repeat = async (attack) => {
-        while (!isCompacted() && performance.now() < endMs) await attack();
-      };
-      await Promise.all([
-        repeat(() => send('converted', large, 0)),
-        repeat(() => send('converted', shared, 1)),
-        repeat(() => send('converted', shared, 2)),
-        repeat(() => target.request('ListOffsets', 7, { replicaId: -1, topics })),
-      ]);
-      return isCompacted() ? [...codes] : ['not compacted'];
+  return (await exchange(ports.broker, user, frames)).flatMap((frame) => {
+    const { responses, throttleTimeMs } = unframed('Produce', 9, frame);
+    const errors = responses[0]!.partitionResponses.map(({ errorCode }) => errorName(errorCode));
+    return throttleTimeMs > 0 ? [...errors, 'throttled'] : errors;
+  });
+};
+
+const row = (name: string, expected: Code, prepare: Prepare): Row => ({
+  name,
+  expected,
+  async *attacks(target) {
+    yield { name, send: await prepare(target, (await target.newScene()).name) };
+  },
+});
+
+/** Keeps the cleaner, the thread for large jobs and the shared threads busy, each with the largest batches it takes. */
+const mixedDecompression: Prepare = async (target, topic) => {
+  const create = (name: string, configs: object) =>
+    http(target, users[1], 'POST', '/topics', { name, partitions: 3, configs });
+  await create('compacted', { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' });
+  await create('converted', { 'compression.type': 'snappy', 'max.message.bytes': '5000' });
+  const batchOf = (bytes: number, key = 'k') =>
+    zstd([1, bytes].map((size) => recordOf({ key: Buffer.from(key), value: Buffer.alloc(size) })));
+  const [large, shared] = [batchOf(104_800_000), batchOf(2_090_000)];
+  await produce(target, users[1], topic, [[large]]);
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
+  return async (user) => {
+    const send = (name: string, batch: Buffer, index?: number) => produce(target, user, name, [[batch]], index);
+    const codes = new Set<Code>();
+    for (const key of 'abcd') for (const code of await send('compacted', batchOf(104_800_000, key))) codes.add(code);
+    if (user !== users[1]) return [...codes];
+    const isCompacted = () => /compacted-0.*compacted a log/.test(target.log());
+    const endMs = performance.now() + 120_000;
+    const repeat = async (attack: () => Promise<unknown>) => {
+      while (!isCompacted() && performance.now() < endMs) await attack();
     };
+    await Promise.all([
+      repeat(() => send('converted', large, 0)),
+      repeat(() => send('converted', shared, 1)),
+      repeat(() => send('converted', shared, 2)),
+      repeat(() => target.request('ListOffsets', 7, { replicaId: -1, topics })),
+    ]);
+    return isCompacted() ? [...codes] : ['not compacted'];
   };
-  const deadLetters = (name, expected, batches) =>
-    row(`dead letters: ${name}`, expected, async (target, topic) => {
-      const call = (user, path, body) => http(target, user, body ? 'POST' : 'GET', `/queues/${topic}/${path}`, body);
-      await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
-      await samsa(target, users[1], 'topic', 'create', 'dlq.jobs.resolved');
-      await produce(
-        target,
-        users[1],
-        'dlq.jobs.resolved',
-        batches(topic).map((batch) => [batch]),
-      );
-      return async (user) => {
-        const response = await call(user, 'dead-letters');
-        return [(await response.json()).error ?? response.status];
-      };
-    });
-  /** 12 clients ask for compressed records of 4 MB, whose JSON takes 24 MB, and do not read the responses. */
-  const stalled = (name, expected, requestOf) =>
-    row(`stalled readers: ${name}`, expected, async (target, topic) => {
-      await produce(target, users[1], topic, Array(20).fill([zstd([recordOf({ value: Buffer.alloc(4_000_000) })])]));
-      return async (user) => {
-        const readers = await Promise.all(times(12, (i) => stall(target, user, requestOf(topic, i))));
-        await sleep(10_000);
-        for (const { socket } of readers) socket.destroy();
-        return readers.map(({ status }) => status);
-      };
-    });
-  /** Fills the user's share of unsent responses, and then resets connections whose fetched records wait for room. */
-  const disconnectWhileWaiting = async (target, topic) => {
-    await produce(target, users[1], topic, Array(17).fill([buildBatch([recordOf({ value: Buffer.alloc(1e6) })])]));
-    const partitionData = times(110_000, (index) => ({ index, records: null }));
-    const refused = framed('Produce', 9, {
-      acks: 1,
-      timeoutMs: 1000,
-      topicData: [{ name: 'a'.repeat(1025), partitionData }],
-    });
-    // Version 9 is read into memory, and the unknown partitions make the response large enough to wait. The sizes
-    // alternate, so that the buffers are not reused.
-    const fetches = [16.5e6, 14.5e6, 12.5e6].map((partitionMaxBytes) => {
-      const partitions = times(1200, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes }));
-      return framed('Fetch', 9, { replicaId: -1, maxBytes: 5e7, sessionEpoch: -1, topics: [{ topic, partitions }] });
-    });
+};
+
+const deadLetters = (name: string, expected: Code, batches: (queue: string) => Buffer[]) =>
+  row(`dead letters: ${name}`, expected, async (target, topic) => {
+    const call = (user: string, path: string, body?: object) =>
+      http(target, user, body ? 'POST' : 'GET', `/queues/${topic}/${path}`, body);
+    await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
+    await samsa(target, users[1], 'topic', 'create', 'dlq.jobs.resolved');
+    await produce(
+      target,
+      users[1],
+      'dlq.jobs.resolved',
+      batches(topic).map((batch) => [batch]),
+    );
     return async (user) => {
-      const send = (frame, end) => exchange(target.ports.broker, user, [frame], undefined, end);
-      let release;
-      const released = new Promise((resolve) => {
-        release = resolve;
+      const response = await call(user, 'dead-letters');
+      return [((await response.json()) as { error?: string }).error ?? response.status];
+    };
+  });
+
+/** 12 clients ask for compressed records of 4 MB, whose JSON takes 24 MB, and do not read the responses. */
+const stalled = (name: string, expected: Code, requestOf: (topic: string, i: number) => string) =>
+  row(`stalled readers: ${name}`, expected, async (target, topic) => {
+    await produce(target, users[1], topic, Array(20).fill([zstd([recordOf({ value: Buffer.alloc(4_000_000) })])]));
+    return async (user) => {
+      const readers = await Promise.all(times(12, (i) => stall(target, user, requestOf(topic, i))));
+      await sleep(10_000);
+      for (const { socket } of readers) socket.destroy();
+      return readers.map(({ status }) => status);
+    };
+  });
+
+/** Fills the user's share of unsent responses, and then resets connections whose fetched records wait for room. */
+const disconnectWhileWaiting: Prepare = async (target, topic) => {
+  await produce(target, users[1], topic, Array(17).fill([buildBatch([recordOf({ value: Buffer.alloc(1e6) })])]));
+  const partitionData = times(110_000, (index) => ({ index, records: null }));
+  const refused = framed('Produce', 9, {
+    acks: 1,
+    timeoutMs: 1000,
+    topicData: [{ name: 'a'.repeat(1025), partitionData }],
+  });
+  // Version 9 is read into memory, and the unknown partitions make the response large enough to wait. The sizes
+  // alternate, so that the buffers are not reused.
+  const fetches = [16.5e6, 14.5e6, 12.5e6].map((partitionMaxBytes) => {
+    const partitions = times(1200, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes }));
+    return framed('Fetch', 9, { replicaId: -1, maxBytes: 5e7, sessionEpoch: -1, topics: [{ topic, partitions }] });
+  });
+  return async (user) => {
+    const send = (frame: Buffer, end: WhileUnread) => exchange(target.ports.broker, user, [frame], undefined, end);
+    let release = (): void => {};
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    const unread: Promise<unknown>[] = [];
+    while (unread.length < 12) {
+      await new Promise((responded, reject) => {
+        const sent = send(refused, (socket) =>
+          once(socket, 'readable')
+            .then(responded)
+            .then(() => released),
+        );
+        unread.push(sent.catch(reject));
       });
-      const unread = [];
-      while (unread.length < 12) {
-        await new Promise((responded, reject) => {
-          const sent = send(refused, (socket) =>
-            once(socket, 'readable')
-              .then(responded)
-              .then(() => released),
-          );
-          unread.push(sent.catch(reject));
-        });
-      }
-      for (let round = 0; round < 30; round++)
-        await Promise.all(times(6, () => send(fetches[round % 3], () => sleep(400))));
-      release();
-      await Promise.all(unread);
-      const [frame] = await exchange(target.ports.broker, user, [fetches[0]]);
-      const { responses } = corpus.decodeResponse(messageNamed('FetchResponse'), 9, frame);
-      return [errorName(responses[0].partitions.find(({ partitionIndex }) => partitionIndex === 0).errorCode)];
-    };
+    }
+    for (let round = 0; round < 30; round++)
+      await Promise.all(times(6, () => send(fetches[round % 3]!, () => sleep(400))));
+    release();
+    await Promise.all(unread);
+    const [frame] = await exchange(target.ports.broker, user, [fetches[0]!]);
+    const { responses } = unframed('Fetch', 9, frame!);
+    return [errorName(responses[0]!.partitions.find(({ partitionIndex }) => partitionIndex === 0)!.errorCode)];
   };
-  /** Pipelines lookups on 24 connections. Each would keep a batch of 900 KB until the thread for large jobs is free. */
-  const timeLookups = (isReset, partitionCount) => async (target, topic) => {
+};
+
+/** Pipelines lookups on 24 connections. Each would keep a batch of 900 KB until the thread for large jobs is free. */
+const timeLookups =
+  (isReset: boolean, partitionCount: number): Prepare =>
+  async (target, topic) => {
     if (partitionCount > 1) {
       const topics = [{ name: topic, count: partitionCount, assignments: null }];
       await target.request('CreatePartitions', 3, { topics, timeoutMs: 30_000 });
@@ -213,32 +229,37 @@ export function featureRows(corpus) {
     const partitions = times(partitionCount, (partitionIndex) => ({ partitionIndex, timestamp: 1n }));
     const request = { replicaId: -1, topics: [{ name: topic, partitions }] };
     const isLed = async () =>
-      (await target.request('ListOffsets', 1, request)).topics[0].partitions.every(({ errorCode }) => errorCode === 0);
+      (await target.request('ListOffsets', 1, request)).topics[0]!.partitions.every(({ errorCode }) => errorCode === 0);
     await until('the partitions', isLed);
     const lookup = framed('ListOffsets', 1, request);
     return async (user) => {
-      const send = (count, end) => exchange(target.ports.broker, user, Array(count).fill(lookup), undefined, end);
+      const send = (count: number, end?: WhileUnread) =>
+        exchange(target.ports.broker, user, Array(count).fill(lookup), undefined, end);
       // The searches of the other partitions pile up behind those of the first, and are then all cancelled together.
       if (isReset && partitionCount > 1) await Promise.all(times(24, () => send(64, () => sleep(5000))));
       else if (isReset) for (let round = 0; round < 24; round++) await send(64, () => sleep(200));
       const frames = await Promise.all(isReset ? [send(1)] : times(24, () => send(64)));
       return frames.flat().map((frame) => {
-        const response = corpus.decodeResponse(messageNamed('ListOffsetsResponse'), 1, frame);
-        return errorName(response.topics[0].partitions[0].errorCode);
+        const response = unframed('ListOffsets', 1, frame);
+        return errorName(response.topics[0]!.partitions[0]!.errorCode);
       });
     };
   };
-  /** Builds a session of nonexistent partitions, and queues empty requests for it behind long polls. */
-  const largeSession = (api) => async (target, topic) => {
-    const { topicId } = (await target.request('Metadata', 12, { topics: [{ name: topic }] })).topics[0];
+
+/** Builds a session of nonexistent partitions, and queues empty requests for it behind long polls. */
+const largeSession =
+  (api: 'Fetch' | 'ShareFetch'): Prepare =>
+  async (target, topic) => {
+    const { topicId } = (await target.request('Metadata', 12, { topics: [{ name: topic }] })).topics[0]!;
     const version = api === 'Fetch' ? 11 : 1;
-    const decode = (frame) => corpus.decodeResponse(messageNamed(`${api}Response`), version, frame);
-    const fetchOf = (name, count) => [{ topic: name, partitions: times(count, (partition) => ({ partition })) }];
+    const fetchOf = (name: string, count: number) => [
+      { topic: name, partitions: times(count, (partition) => ({ partition })) },
+    ];
     const poll = framed('Fetch', 11, { maxWaitMs: 60_000, minBytes: 1e6, topics: fetchOf(topic, 1) });
     return async (user) => {
-      const send = (frames, end) => exchange(target.ports.broker, user, frames, undefined, end);
+      const send = (frames: Buffer[], end?: WhileUnread) => exchange(target.ports.broker, user, frames, undefined, end);
       let [sessionId, epoch] = [0, 0];
-      const next = (count) => {
+      const next = (count: number) => {
         const shared = [{ topicId, partitions: times(count, (partitionIndex) => ({ partitionIndex })) }];
         const body =
           api === 'Fetch'
@@ -247,7 +268,7 @@ export function featureRows(corpus) {
         epoch++;
         return framed(api, version, body);
       };
-      const flood = (connections) =>
+      const flood = (connections: number): Promise<unknown> =>
         send([poll], async (socket) => {
           for (let i = 0; i < 60; i++) {
             socket.write(next(0));
@@ -259,10 +280,10 @@ export function featureRows(corpus) {
       if (api === 'ShareFetch') await send([next(20_000)], (socket) => once(socket, 'readable').then(() => flood(8)));
       else {
         for (let round = 0; round < 10; round++) {
-          const response = decode((await send([next(19_000)]))[0]);
+          const response = unframed('Fetch', version, (await send([next(19_000)]))[0]!);
           if (response.errorCode !== 0) {
             epoch = 0;
-            ({ sessionId } = decode((await send([next(19_000)]))[0]));
+            ({ sessionId } = unframed('Fetch', version, (await send([next(19_000)]))[0]!));
             break;
           }
           ({ sessionId } = response);
@@ -270,10 +291,11 @@ export function featureRows(corpus) {
         await flood(8);
       }
       epoch = 0;
-      return [errorName(decode((await send([next(1)]))[0]).errorCode)];
+      return [errorName(unframed(api, version, (await send([next(1)]))[0]!).errorCode)];
     };
   };
 
+export function featureRows(): Row[] {
   return [
     row('sessions: empty Fetch requests', 'NONE', largeSession('Fetch')),
     row('sessions: empty ShareFetch requests', 'NONE', largeSession('ShareFetch')),
@@ -304,15 +326,14 @@ export function featureRows(corpus) {
       });
       // The longest IDs that a request may have, and the longest that a share group may have.
       const ids = [4096, 255].flatMap((length) => times(100, (i) => String(i).padStart(length, '漢')));
-      const heartbeat = (groupId) =>
+      const heartbeat = (groupId: string) =>
         framed('ShareGroupHeartbeat', 1, { groupId, memberId: 'm', subscribedTopicNames: [topic] });
       const groups = ids.map((groupId) => ({ groupId, topics: null }));
       return async (user) => {
         const frames = await exchange(target.ports.broker, user, ids.map(heartbeat));
         await sleep(5000);
         await exchange(target.ports.broker, user, [framed('DescribeShareGroupOffsets', 1, { groups })]);
-        const response = messageNamed('ShareGroupHeartbeatResponse');
-        return frames.map((frame) => errorName(corpus.decodeResponse(response, 1, frame).errorCode));
+        return frames.map((frame) => errorName(unframed('ShareGroupHeartbeat', 1, frame).errorCode));
       };
     }),
     row('delayed messages: 99,000 headers', 'MESSAGE_TOO_LARGE', (target, topic) => {
@@ -321,7 +342,7 @@ export function featureRows(corpus) {
     }),
     row('compressed batches: 99,000 headers from 100 connections', 'NONE', (target, topic) => {
       const batch = zstd([recordOf({ headers: Array(99_000).fill({ key: '', value: null }) })]);
-      const send = (user) => produce(target, user, topic, Array(2).fill(Array(4).fill(batch)));
+      const send = (user: string) => produce(target, user, topic, Array(2).fill(Array(4).fill(batch)));
       return async (user) => (await Promise.all(times(100, () => send(user)))).flat();
     }),
     row('compressed batches: checked, converted, searched and compacted at once', 'NONE', mixedDecompression),
@@ -330,7 +351,7 @@ export function featureRows(corpus) {
       return async (user) => (await Promise.all(times(4, () => produce(target, user, topic, [[batch, batch]])))).flat();
     }),
     row('registry: a record with a million JSON values, and 50 with 45,000', 'handled', async (target) => {
-      const config = (subject, length) =>
+      const config = (subject: string, length: number) =>
         recordOf({
           key: Buffer.from(JSON.stringify({ keytype: 'CONFIG', subject })),
           value: Buffer.from(JSON.stringify({ padding: Array(length).fill({}) })),
@@ -360,7 +381,7 @@ export function featureRows(corpus) {
           { name: 'large', partitions: times(32, (partitionIndex) => ({ partitionIndex, timestamp: -1n })) },
         ];
         const isDelivered = async () =>
-          (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0].partitions.every(
+          (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0]!.partitions.every(
             // Scheduling has left a gap at offset 0.
             ({ offset }) => offset > 1,
           );
@@ -369,9 +390,10 @@ export function featureRows(corpus) {
       };
     }),
     row('dead letters: jobs that are slow to compress', 200, async (target, topic) => {
-      const call = (user, path, body) => http(target, user, 'POST', `/queues/${topic}/${path}`, body);
+      const call = (user: string, path: string, body?: object) =>
+        http(target, user, 'POST', `/queues/${topic}/${path}`, body);
       await call(users[1], 'settings', { deadLetterTopic: 'dlq.jobs' });
-      const value = randomBytes(1_000_000).map((byte) => 97 + (byte & 1));
+      const value = Buffer.from(randomBytes(1_000_000).map((byte) => 97 + (byte & 1)));
       await produce(
         target,
         users[1],
@@ -380,12 +402,12 @@ export function featureRows(corpus) {
       );
       const topics = [{ name: 'dlq.jobs', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
       const letters = async () =>
-        (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0].partitions[0].offset;
+        (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0]!.partitions[0]!.offset;
       return async (user) => {
         for (let rejected = 0; rejected < 4; ) {
           const response = await call(user, 'receive?max=4&wait=30000');
           if (!response.ok) return [response.status];
-          const receipts = (await response.json()).messages.map(({ receipt }) => receipt);
+          const receipts = ((await response.json()) as BodyOf<'received'>).messages.map(({ receipt }) => receipt);
           if (receipts.length === 0) throw new Error('the queue has delivered no job');
           await call(user, 'acknowledge', { receipts, outcome: 'reject' });
           rejected += receipts.length;
@@ -399,21 +421,21 @@ export function featureRows(corpus) {
       return [zstd([recordOf({ key, value: Buffer.from(JSON.stringify(Array(680_000).fill([0, 0]))) })])];
     }),
     row('delayed messages: 60 batches that expand to 16 MB', 'MESSAGE_TOO_LARGE', (target, topic) => {
-      const batches = Array(60).fill(corpus.expandingBatch({ headers }));
+      const batches = Array(60).fill(expandingBatch({ headers }));
       return (user) => produce(target, user, topic, [batches]);
     }),
     row('delayed messages: 240 batches that expand to 4 MB', 'NONE', (target, topic) => {
-      const batches = Array(240).fill(corpus.expandingBatch({ headers }, 4));
+      const batches = Array(240).fill(expandingBatch({ headers }, 4));
       return (user) => produce(target, user, topic, [batches]);
     }),
-    ...Object.entries({ request: corpus.SCHEDULER_REQUEST_OFFSET, header: 0 }).flatMap(([way, baseOffset]) => [
+    ...Object.entries({ request: SCHEDULER_REQUEST_OFFSET, header: 0 }).flatMap(([way, baseOffset]) => [
       row(`delayed messages: uncompressed, 20 batches of 20,000 by ${way}`, 'NONE', (target, topic) => {
         const batch = buildBatch(Array(20_000).fill(recordOf({ headers })), { baseOffset });
         return (user) => produce(target, user, topic, [Array(20).fill(batch)]);
       }),
       row(`delayed messages: uncompressed, 3 requests of 95 MB by ${way}`, 'NONE', (target, topic) => {
         const batch = buildBatch([recordOf({ value: Buffer.alloc(1_000_000), headers })], { baseOffset });
-        const send = (user) => produce(target, user, topic, [Array(95).fill(batch)]);
+        const send = (user: string) => produce(target, user, topic, [Array(95).fill(batch)]);
         return async (user) => (await Promise.all(times(3, () => send(user)))).flat();
       }),
     ]),
@@ -423,29 +445,27 @@ export function featureRows(corpus) {
       const codes = [];
       await target.request('FindCoordinator', 3, { key: transactionalId, keyType: 1 });
       for (let round = 0; round < 12; round++) {
-        let producer;
-        await until('a producer ID', async () => {
-          producer = await target.request('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 60_000 });
-          return producer.errorCode === 0;
+        const { producerId, producerEpoch } = await until('a producer ID', async () => {
+          const producer = await target.request('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 60_000 });
+          return producer.errorCode === 0 && producer;
         });
-        const { producerId, producerEpoch } = producer;
         const fields = {
           producerId,
           producerEpoch,
           isTransactional: true,
-          baseOffset: corpus.SCHEDULER_REQUEST_OFFSET,
+          baseOffset: SCHEDULER_REQUEST_OFFSET,
         };
-        const frameOf = (baseSequence) => {
+        const frameOf = (baseSequence: number) => {
           const records = buildBatch([recordOf({ headers })], { ...fields, baseSequence });
           const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
           return framed('Produce', 9, { transactionalId, acks: -1, timeoutMs: 60_000, topicData });
         };
         const frames = times(400, frameOf);
         frames.splice(100, 0, framed('EndTxn', 5, { transactionalId, producerId, producerEpoch, committed: false }));
-        await exchange(target.ports.broker, user, [frames.shift()]);
+        await exchange(target.ports.broker, user, [frames.shift()!]);
         for (const frame of (await exchange(target.ports.broker, user, frames)).slice(100)) {
-          const { responses } = corpus.decodeResponse(messageNamed('ProduceResponse'), 9, frame);
-          codes.push(errorName(responses[0].partitionResponses[0].errorCode));
+          const { responses } = unframed('Produce', 9, frame);
+          codes.push(errorName(responses[0]!.partitionResponses[0]!.errorCode));
         }
       }
       if (target.log().includes('append failed')) throw new Error('a scheduler partition was rolled back');
@@ -466,15 +486,15 @@ export function featureRows(corpus) {
       return codes;
     }),
     deadLetters('5,000 resolved keys of 900 KB', 'MESSAGE_TOO_LARGE', () =>
-      Array(313).fill(zstd(times(16, (i) => recordOf({ key: Buffer.from(corpus.longName(i, 900_000)) })))),
+      Array(313).fill(zstd(times(16, (i) => recordOf({ key: Buffer.from(longName(i, 900_000)) })))),
     ),
     deadLetters('3,000 colliding resolved keys', 200, () =>
-      times(6, (at) => zstd(times(500, (i) => recordOf({ key: Buffer.from(corpus.longName(500 * at + i)) })))),
+      times(6, (at) => zstd(times(500, (i) => recordOf({ key: Buffer.from(longName(500 * at + i)) })))),
     ),
-    ...Object.entries(corpus.SOURCES).map(([name, make]) =>
+    ...Object.entries(SOURCES).map(([name, make]) =>
       row(`mirror source: ${name}`, 'handled', (target) => async (user) => {
         const { problem, ...content } = make();
-        const source = await corpus.startSource(content);
+        const source = await startSource(content);
         try {
           const started = await samsa(target, user, 'mirror', 'start', 'm', '--from', source.address, '--no-check');
           if (!started.includes('started mirror')) return ['refused'];
@@ -482,7 +502,7 @@ export function featureRows(corpus) {
             if (problem !== null) return problem.test(await samsa(target, user, 'mirror', 'status', 'm', '--json'));
             const topics = [{ name: 'data', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
             const response = await target.request('ListOffsets', 7, { replicaId: -1, topics });
-            return response.topics[0].partitions[0].offset === source.endOf('data');
+            return response.topics[0]!.partitions[0]!.offset === source.endOf('data');
           };
           await until(`the mirror of ${name}`, isHandled, 120_000);
           return ['handled'];
@@ -491,20 +511,16 @@ export function featureRows(corpus) {
         }
       }),
     ),
-    ...Object.entries(corpus.ARCHIVES).map(([name, { edit, error }]) =>
+    ...Object.entries(ARCHIVES).map(([name, { edit, error }]) =>
       row(`archive: ${name}`, 'handled', (target, topic) => async (user) => {
-        const directory = mkdtempSync(join(tmpdir(), 'samsa-hostile-'));
-        try {
-          if (user !== users[1]) return ['not sent'];
-          await produce(target, user, topic, [[buildBatch([recordOf({})])]]);
-          await samsa(target, user, 'backup', '--to', directory, '--topics', topic);
-          await target.request('DeleteTopics', 5, { topicNames: [topic], timeoutMs: 30_000 });
-          corpus.editBackup(directory, edit);
-          const output = await samsa(target, user, 'restore', '--from', directory);
-          return [error.test(output) ? 'handled' : output];
-        } finally {
-          rmSync(directory, { recursive: true, force: true });
-        }
+        const directory = temporaryDirectory('hostile');
+        if (user !== users[1]) return ['not sent'];
+        await produce(target, user, topic, [[buildBatch([recordOf({})])]]);
+        await samsa(target, user, 'backup', '--to', directory, '--topics', topic);
+        await target.request('DeleteTopics', 5, { topicNames: [topic], timeoutMs: 30_000 });
+        editBackup(directory, edit);
+        const output = await samsa(target, user, 'restore', '--from', directory);
+        return [error.test(output) ? 'handled' : output];
       }),
     ),
   ];

@@ -2,10 +2,29 @@
  * Defines the attacks on each HTTP route of a running broker. The attacks are derived from valid requests in the fuzz
  * corpus and the OpenAPI document.
  */
+
 import { request as httpRequest } from 'node:http';
 import { WebSocket } from 'ws';
+import { JSON_SHAPES, longName, PATTERNS, SCHEMAS } from '../../../test/fuzz/corpus/hostile.ts';
+import { SOCKETS } from '../../../test/fuzz/corpus/http.ts';
+import {
+  API_PATHS,
+  type JsonSchema,
+  matches,
+  nameOf,
+  type Operation,
+  operationOf,
+  pathOf,
+  type Route,
+  routesOf,
+  V2_TYPE,
+  validRequests,
+} from '../../../test/fuzz/corpus/routes.ts';
+import { jsonVariants } from '../../../test/fuzz/variants.ts';
+import { fetchJson } from '../../harness/http.ts';
 import { until } from '../../harness/wait.ts';
-import { password, startTarget, users } from './target.mjs';
+import { type Attack, type Code, type Row, times } from './row.ts';
+import { password, startTarget, users } from './target.ts';
 
 /**
  * Request sizes are chosen so that bodies stay just below `http.request.max.bytes` and arrays do not exceed
@@ -21,43 +40,47 @@ const responseTimeoutMs = 60_000;
  * time.
  */
 const transactionWaitMs = 2000;
-const v2Type = 'application/vnd.kafka.json.v2+json';
 const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1)\b/;
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
-const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-export async function httpRows(corpus) {
-  const { routes, openApi } = await discover(corpus);
+type Request = [path: string, body?: string | undefined, headers?: Record<string, string>];
+type Call = (user: string, method: string, ...request: Request) => Promise<Code>;
+
+/** Starts a broker, to learn its routes. */
+export async function httpRows(): Promise<Row[]> {
+  const { routes, openApi } = await discover();
   return routes.map((route) => ({
-    name: corpus.nameOf(route),
+    name: nameOf(route),
     async *attacks(target) {
       const { name } = await target.newScene();
-      const named = (text) => text.replaceAll('NAME', name).replace('CLUSTER', target.clusterId);
-      const call = (user, method, path, body, headers) =>
+      const named = (text: string) => text.replaceAll('NAME', name).replace('CLUSTER', target.clusterId!);
+      const call: Call = (user, method, path, body, headers) =>
         send(target.url, user, method, named(path), body && named(body), { 'content-type': route.type, ...headers });
-      const operation = corpus.operationOf(route, openApi);
+      const operation = operationOf(route, openApi);
       await prepare(route, call);
-      const socket = corpus.SOCKETS.find(({ path }) => corpus.matches(route, path));
-      if (route.url.endsWith('/ws')) yield* socketAttacks(route, socket, corpus, target.url, named);
-      else yield* attacksOf(route, operation, corpus, call);
+      const socket = SOCKETS.find(({ path }) => matches(route, path));
+      if (route.url.endsWith('/ws')) yield* socketAttacks(route, socket!, target.url, named);
+      else yield* attacksOf(route, operation, call);
     },
   }));
 }
 
-async function discover(corpus) {
+async function discover() {
   const target = await startTarget({ nodeArgs: ['--import', new URL('route-watch.mjs', import.meta.url).href] });
   try {
-    const routes = [];
+    const routes: Route[] = [];
     let seen = 0;
-    for (const [first, last] of corpus.API_PATHS) {
+    for (const [first, last] of API_PATHS) {
       await send(target.url, users[1], 'GET', first);
       await until(`the route ${last}`, () => target.log().includes(`route GET ${last}\n`));
       const lines = [...target.log().matchAll(/^route (\S+) (\S+)$/gm)];
-      for (const [, method, url] of lines.slice(seen)) routes.push(...corpus.routesOf(method, url, first));
+      for (const [, method = '', url = ''] of lines.slice(seen)) routes.push(...routesOf(method, url, first));
       seen = lines.length;
     }
-    const response = await fetch(`${target.url}/openapi.json`, { headers: { authorization: basic(users[1]) } });
-    const openApi = await response.json();
+    const openApi = await fetchJson<{ paths: Record<string, Record<string, Operation>> }>(
+      `${target.url}/openapi.json`,
+      { headers: { authorization: basic(users[1]) } },
+    );
     for (const path of Object.keys(openApi.paths)) {
       if (!routes.some(({ url }) => url === path.replace(/\{(\w+)\}/g, ':$1'))) throw new Error(`no route for ${path}`);
     }
@@ -68,21 +91,26 @@ async function discover(corpus) {
 }
 
 /** Creates the resources that the route refers to. */
-async function prepare({ url }, call) {
-  const post = (path, body, user = users[1], type = 'application/json') =>
+async function prepare({ url }: Route, call: Call) {
+  const post = (path: string, body: object, user: string = users[1], type = 'application/json') =>
     call(user, 'POST', path, JSON.stringify(body), { 'content-type': type });
   await post('/produce', { topic: 'NAME', partition: 0, key: 'k', value: 'a'.repeat(10_000) });
   if (/group/.test(url)) await post('/groups/NAME/offsets', { to: 'earliest', topic: 'NAME' });
   if (url.startsWith('/queues')) await post('/queues/NAME-b/settings', { startAt: 'earliest' });
   if (registryPath.test(url)) await post('/subjects/NAME/versions', { schema: '"string"' });
   if (!url.includes(':instance')) return;
-  for (const user of users) await post('/consumers/NAME', { name: 'i', format: 'json' }, user, v2Type);
+  for (const user of users) await post('/consumers/NAME', { name: 'i', format: 'json' }, user, V2_TYPE);
 }
 
 /** Yields hostile paths and query strings. `query` is a valid query, and `names` lists all supported parameters. */
-function* hostilePaths(route, query, names, { longName, PATTERNS, pathOf }) {
-  const withQuery = (values, more) => `${pathOf(route, values)}?${new URLSearchParams({ ...query, ...more })}`;
-  for (const [, name] of route.url.matchAll(/(?<!:):(\w+)/g)) {
+function* hostilePaths(
+  route: Route,
+  query: Record<string, string> | undefined,
+  names: string[],
+): Generator<[name: string, paths: string[]]> {
+  const withQuery = (values: Record<string, string>, more?: Record<string, string>) =>
+    `${pathOf(route, values)}?${new URLSearchParams({ ...query, ...more })}`;
+  for (const [, name = ''] of route.url.matchAll(/(?<!:):(\w+)/g)) {
     yield [`long names in :${name}`, times(5, (i) => withQuery({ [name]: longName(i, parameterLength) }))];
   }
   for (const name of names) {
@@ -97,11 +125,10 @@ function* hostilePaths(route, query, names, { longName, PATTERNS, pathOf }) {
   yield ['many parameters', [withQuery({}, Object.fromEntries(times(2000, (i) => [`p${i}`, ''])))]];
 }
 
-async function* attacksOf(route, operation, corpus, call) {
+async function* attacksOf(route: Route, operation: Operation | undefined, call: Call) {
   const { method, url } = route;
-  const { pathOf } = corpus;
-  const { queries, bodies } = corpus.validRequests(route, operation);
-  const documented = (where) =>
+  const { queries, bodies } = validRequests(route, operation);
+  const documented = (where: string) =>
     (operation?.parameters ?? []).filter((each) => each.in === where).map(({ name }) => name);
   const names = new Set([
     ...queries.flatMap(Object.keys),
@@ -111,7 +138,7 @@ async function* attacksOf(route, operation, corpus, call) {
   const content = operation?.requestBody?.content['application/json'];
   const path = `${pathOf(route)}?${new URLSearchParams(queries[0])}`;
   const valid = JSON.stringify(bodies[0]);
-  const attack = (name, requests) => ({
+  const attack = (name: string, requests: Request[]): Attack => ({
     name,
     async send(user) {
       const codes = [];
@@ -123,9 +150,9 @@ async function* attacksOf(route, operation, corpus, call) {
   const seen = new Set();
   // Adding an optional property to a body may conflict with its other properties, so prefer a body that already has
   // that property.
-  const completed = bodies.map((body) => [body, { ...(content && instanceOf(content.schema)), ...body }]);
+  const completed = bodies.map((body) => [body, Object.assign({}, content && instanceOf(content.schema), body)]);
   for (const [body, complete] of [...bodies.map((each) => [each, each]), ...completed]) {
-    for (const { name, bodies: make } of corpus.jsonVariants(body, complete, sizes)) {
+    for (const { name, bodies: make } of jsonVariants(body, complete, sizes)) {
       if (seen.has(name)) continue;
       seen.add(name);
       yield attack(
@@ -134,16 +161,15 @@ async function* attacksOf(route, operation, corpus, call) {
       );
     }
   }
-  if (bodies.length > 0)
-    yield attack('many keys in the body', [[path, corpus.JSON_SHAPES['many keys'](sizes.jsonBytes)]]);
+  if (bodies.length > 0) yield attack('many keys in the body', [[path, JSON_SHAPES['many keys'](sizes.jsonBytes)]]);
   for (const header of documented('header')) {
     yield attack(
       `long names in ${header}`,
-      times(20, (i) => [path, valid, { [header]: corpus.longName(i, queryLength) }]),
+      times(20, (i) => [path, valid, { [header]: longName(i, queryLength) }]),
     );
   }
-  for (const [name, makeSchema] of Object.entries(corpus.SCHEMAS)) {
-    const hasSchema = bodies.some((body) => 'schema' in body);
+  for (const [name, makeSchema] of Object.entries(SCHEMAS)) {
+    const hasSchema = bodies.some((body) => body instanceof Object && 'schema' in body);
     if (!hasSchema && url !== '/produce' && url !== '/consume') break;
     const { value, records = 1, ...schema } = makeSchema();
     const subject = `NAME-${name.replaceAll(' ', '-')}`;
@@ -156,7 +182,7 @@ async function* attacksOf(route, operation, corpus, call) {
     } else if ((await register()) === 200) {
       const record = { value: { json: value } };
       const destination = { topic: 'NAME', valueSchema: { subject, version: 1 } };
-      const produced = (count) => JSON.stringify({ ...destination, records: times(count, () => record) });
+      const produced = (count: number) => JSON.stringify({ ...destination, records: times(count, () => record) });
       if (url === '/produce') yield attack(name, [[path, produced(records)]]);
       else if ((await call(users[1], 'POST', '/produce', produced(1))) === 200) {
         yield attack(name, [['/consume?topic=NAME&order=newest&max=1&decode=true']]);
@@ -164,7 +190,7 @@ async function* attacksOf(route, operation, corpus, call) {
     }
   }
   if (url === '/consume') {
-    for (const [name, shape] of Object.entries(corpus.JSON_SHAPES)) {
+    for (const [name, shape] of Object.entries(JSON_SHAPES)) {
       await call(
         users[1],
         'POST',
@@ -176,7 +202,7 @@ async function* attacksOf(route, operation, corpus, call) {
       ]);
     }
   }
-  for (const [name, paths] of hostilePaths(route, queries[0], [...names], corpus)) {
+  for (const [name, paths] of hostilePaths(route, queries[0], [...names])) {
     yield attack(
       name,
       paths.map((each) => [each, valid]),
@@ -185,21 +211,26 @@ async function* attacksOf(route, operation, corpus, call) {
   yield attack('a valid request', [[path, valid]]);
 }
 
-function* socketAttacks(route, { path, json }, corpus, base, named) {
-  const attack = (name, paths, frames) => ({
+function* socketAttacks(
+  route: Route,
+  { path, json }: (typeof SOCKETS)[number],
+  base: string,
+  named: (text: string) => string,
+) {
+  const attack = (name: string, paths: string[], frames: string[]): Attack => ({
     name,
     send: (user) => Promise.all(paths.map((each) => converse(base + named(each), user, frames))),
   });
   const query = Object.fromEntries(new URLSearchParams(path.split('?')[1]));
-  for (const [name, paths] of hostilePaths(route, query, [...Object.keys(query), 'group', 'key'], corpus)) {
+  for (const [name, paths] of hostilePaths(route, query, [...Object.keys(query), 'group', 'key'])) {
     yield attack(name, paths, []);
   }
   for (const frame of json) {
-    for (const { name, bodies } of corpus.jsonVariants(frame, frame, { ...sizes, jsonBytes: 1_000_000 })) {
+    for (const { name, bodies } of jsonVariants(frame, frame, { ...sizes, jsonBytes: 1_000_000 })) {
       yield attack(name, [path], bodies());
     }
   }
-  for (const [name, shape] of Object.entries(corpus.JSON_SHAPES)) {
+  for (const [name, shape] of Object.entries(JSON_SHAPES)) {
     yield attack(`${name} in a frame`, [path], [shape(sizes.jsonBytes)]);
   }
   yield attack(
@@ -210,28 +241,35 @@ function* socketAttacks(route, { path, json }, corpus, base, named) {
 }
 
 /** Builds a value that has every property declared in a JSON Schema. */
-function instanceOf(schema) {
+function instanceOf(schema: JsonSchema): unknown {
   const [first = schema] = schema.anyOf ?? schema.oneOf ?? [];
   if (first !== schema) return instanceOf(first);
   if (schema.enum !== undefined) return schema.enum[0];
-  const [type] = [schema.type].flat();
-  if (type === 'array') return [instanceOf(schema.items)];
+  const [type = ''] = [schema.type].flat();
+  if (type === 'array') return [instanceOf(schema.items!)];
   if (type !== 'object') return { string: 'NAME', boolean: true }[type] ?? schema.minimum ?? 1;
   const properties = Object.entries(schema.properties ?? { name: { type: 'string' } });
   return Object.fromEntries(properties.map(([name, each]) => [name, instanceOf(each)]));
 }
 
-const basic = (user) => `Basic ${btoa(`${user}:${password}`)}`;
+const basic = (user: string) => `Basic ${btoa(`${user}:${password}`)}`;
 
 /**
  * Sends an HTTP request. Resolves with the status code, or with 'closed' if the broker closes the connection without
  * responding.
  */
-function send(base, user, method, path, body, { 'content-type': type, ...more } = {}) {
+function send(
+  base: string,
+  user: string,
+  method: string,
+  path: string,
+  body?: string,
+  { 'content-type': type, ...more }: Record<string, string> = {},
+): Promise<Code> {
   const ofBody = body === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) };
   const headers = {
     authorization: basic(user),
-    ...(type === v2Type && { accept: `${type}, application/vnd.kafka.v2+json` }),
+    ...(type === V2_TYPE && { accept: `${type}, application/vnd.kafka.v2+json` }),
     ...ofBody,
     ...more,
   };
@@ -239,7 +277,7 @@ function send(base, user, method, path, body, { 'content-type': type, ...more } 
   const timeout = mayWait ? transactionWaitMs : responseTimeoutMs;
   return new Promise((resolve, reject) => {
     const request = httpRequest(base + path, { method, headers, timeout, agent: false }, (response) => {
-      response.on('error', () => {}).on('close', () => resolve(response.statusCode));
+      response.on('error', () => {}).on('close', () => resolve(response.statusCode!));
       if (response.headers['content-type']?.startsWith('text/event-stream')) response.destroy();
       else response.resume();
     });
@@ -256,14 +294,14 @@ function send(base, user, method, path, body, { 'content-type': type, ...more } 
  * Opens a WebSocket, sends the frames, and closes it. Resolves with the HTTP status if the upgrade is rejected, and
  * otherwise with the WebSocket close code.
  */
-function converse(url, user, frames) {
+function converse(url: string, user: string, frames: string[]): Promise<Code> {
   const socket = new WebSocket(url, 'samsa.json.v1', {
     headers: { authorization: basic(user) },
     handshakeTimeout: responseTimeoutMs,
   });
   return new Promise((resolve) => {
     socket.on('unexpected-response', (request, response) => {
-      resolve(response.statusCode);
+      resolve(response.statusCode!);
       request.destroy();
     });
     socket.on('open', () => {

@@ -2,30 +2,38 @@
  * Starts the broker to be attacked, with SASL, ACLs and default limits, and a well-behaved client that measures its
  * latency.
  */
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { startSamsaWithHttp } from '../../harness/broker.ts';
+import { writeFileSync } from 'node:fs';
+import { type BrokerOptions, startBroker } from '../../harness/broker.ts';
+import { TYPESCRIPT } from '../../harness/commands.ts';
+import { folder } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
-import { Raw } from '../../harness/raw/connection.ts';
+import { memoryMib } from '../../harness/proc.ts';
+import { fresh } from '../../harness/random.ts';
+import { Raw, type Requester } from '../../harness/raw/connection.ts';
 import { coordinatorReady } from '../../harness/raw/streams-member.ts';
-import { fresh, until } from '../../harness/wait.ts';
+import { until } from '../../harness/wait.ts';
+import type { Report } from './healthy-client.ts';
 
 /** The first user has no ACLs. The second has ACLs that allow everything. */
-export const users = ['mallory', 'alice'];
+export const users = ['mallory', 'alice'] as const;
 export const password = 'secret';
 
 /** The types of resources in ACLs: topic, group, cluster, transactional ID, delegation token and user. */
 const resourceTypes = [2, 3, 4, 5, 6, 7];
 
-export async function startTarget({ nodeArgs } = {}) {
+export type Target = Awaited<ReturnType<typeof startTarget>>;
+
+export async function startTarget({ nodeArgs }: BrokerOptions = {}) {
   const ports = { plain: await freePort(), broker: await freePort(), controller: await freePort() };
   const accounts = [...users, 'node'].map((user) => `user_${user}="${password}"`).join(' ');
   const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="${password}" ${accounts};`;
-  const broker = await startSamsaWithHttp({
+  const broker = await startBroker({
+    http: true,
     nodeArgs,
-    home: { port: ports.plain },
-    startLimitMs: 60_000,
+    port: ports.plain,
     settings: [
       `listeners=PLAINTEXT://127.0.0.1:${ports.plain},USERS://127.0.0.1:${ports.broker},CONTROLLER://127.0.0.1:${ports.controller}`,
       'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
@@ -46,31 +54,28 @@ export async function startTarget({ nodeArgs } = {}) {
       ),
     ],
   });
-  let healthy;
+  const healthy = fork(folder('load/hostile-input/healthy-client.ts'), [broker.address, `${broker.pid}`], {
+    execArgv: TYPESCRIPT,
+  });
   const stop = async () => {
-    healthy?.kill('SIGKILL');
-    await broker.kill();
-    // The broker has already exited, so stop() only removes its data. It then rejects, and that error is ignored.
-    await broker.stop().catch(() => {});
+    healthy.kill('SIGKILL');
+    await broker.end();
+    await broker.close();
   };
   try {
-    const admin = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
-    const request = admin.request.bind(admin);
-    healthy = fork(new URL('healthy-client.mjs', import.meta.url), [broker.address, broker.pid]);
+    const { request } = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
     const exited = once(healthy, 'exit').then(() => [{ error: 'the healthy client has exited' }]);
-    const nextMessage = async () => (await Promise.race([once(healthy, 'message'), exited]))[0];
+    const nextMessage = async (): Promise<Report> => (await Promise.race([once(healthy, 'message'), exited]))[0];
     await Promise.all([nextMessage(), prepare(request)]);
     const { clusterId } = await request('Metadata', 12, { topics: [] });
-    const memoryMib = (field) =>
-      Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${broker.pid}/status`, 'utf8'))?.[1]) / 1024;
     return {
-      ...{ url: broker.url, log: broker.log, ports, clusterId, request, stop },
-      residentMib: () => memoryMib('VmRSS'),
+      ...{ url: broker.url, log: () => broker.log, ports, clusterId, request, stop },
+      residentMib: () => memoryMib(broker.pid),
       /** The healthy client's worst latency and the broker's peak memory since the last call. */
       async measure() {
         healthy.send('report', () => {});
         const report = await nextMessage();
-        const peakMib = memoryMib('VmHWM');
+        const peakMib = memoryMib(broker.pid, 'VmHWM');
         // Reset the peak resident memory that the kernel reports for the broker (see proc(5)).
         writeFileSync(`/proc/${broker.pid}/clear_refs`, '5');
         return { ...report, peakMib };
@@ -81,7 +86,7 @@ export async function startTarget({ nodeArgs } = {}) {
         const topics = [name, `${name}-b`].map((each) => ({ name: each, numPartitions: 2, replicationFactor: 1 }));
         const created = await request('CreateTopics', 7, { topics, timeoutMs: 30_000 });
         const topicIds = created.topics.map(({ topicId }) => topicId);
-        return { name, directory: broker.home.data, topicIds, learnt: {} };
+        return { name, directory: broker.data, topicIds, learnt: {} };
       },
     };
   } catch (error) {
@@ -91,7 +96,7 @@ export async function startTarget({ nodeArgs } = {}) {
 }
 
 /** Creates the ACLs for the privileged user, and makes the broker load its coordinators. */
-async function prepare(request) {
+async function prepare(request: Requester) {
   const creations = resourceTypes.map((resourceType) => ({
     ...{ resourceType, resourceName: resourceType === 4 ? 'kafka-cluster' : '*', resourcePatternType: 3 },
     ...{ principal: `User:${users[1]}`, host: '*', operation: 2, permissionType: 3 },

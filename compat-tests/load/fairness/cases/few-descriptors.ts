@@ -1,17 +1,20 @@
 /** A test case in which clients open as many connections as they can to a broker with a low file descriptor limit. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { buildBatch } from 'samsa-kafka/protocol';
+import { fresh } from '../../../harness/random.ts';
 import { Raw } from '../../../harness/raw/connection.ts';
-import { fresh, until } from '../../../harness/wait.ts';
+import { until } from '../../../harness/wait.ts';
+import type { Case } from '../case.ts';
 
 /** The broker's file descriptor limit, as set with `ulimit -n`. */
 const descriptors = 256;
 const partitions = 200;
 const connections = 400;
 
-export default {
+export const fewDescriptors: Case = {
   name: `${connections} connections and ${partitions} partitions with ${descriptors} file descriptors`,
   broker: {
     node: '/bin/sh',
@@ -23,7 +26,7 @@ export default {
     await create(client, topic, partitions);
     const ports = [address, url].map((each) => Number(each.split(':').at(-1)));
     const sockets = Array.from({ length: connections }, (_, at) =>
-      connect(ports[at % 2], '127.0.0.1').on('error', () => {}),
+      connect(ports[at % 2]!, '127.0.0.1').on('error', () => {}),
     );
     try {
       await until('connections to be refused', () => sockets.some(({ destroyed }) => destroyed));
@@ -49,15 +52,15 @@ export default {
   },
 };
 
-async function create(client, name, numPartitions) {
+async function create(client: Raw, name: string, numPartitions: number) {
   const { topics } = await client.request('CreateTopics', 6, {
     topics: [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }],
     timeoutMs: 10_000,
   });
-  assert.equal(topics[0].errorCode, 0, `CreateTopics: ${topics[0].errorMessage}`);
+  assert.equal(topics[0]!.errorCode, 0, `CreateTopics: ${topics[0]!.errorMessage}`);
 }
 
-async function produce(client, topic, indexes, bytes) {
+async function produce(client: Raw, topic: string, indexes: number[], bytes: number) {
   const value = Buffer.alloc(bytes);
   const partitionData = indexes.map((index) => ({
     index,
@@ -67,11 +70,11 @@ async function produce(client, topic, indexes, bytes) {
     ...{ transactionalId: null, acks: -1, timeoutMs: 10_000 },
     topicData: [{ name: topic, partitionData }],
   });
-  const errors = responses[0].partitionResponses.map(({ errorCode }) => errorCode);
+  const errors = responses[0]!.partitionResponses.map(({ errorCode }) => errorCode);
   assert.deepEqual(new Set(errors), new Set([0]));
 }
 
-function openLogs(pid) {
+function openLogs(pid: number) {
   const folder = `/proc/${pid}/fd`;
   return readdirSync(folder).filter((name) => {
     try {

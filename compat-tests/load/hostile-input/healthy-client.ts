@@ -4,12 +4,19 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectHealthyClient } from '../healthy-client.mjs';
+import { connectHealthyClient } from '../healthy-client.ts';
+
+export interface Report {
+  readonly waitMs: number;
+  /** The broker's CPU time during that wait. */
+  readonly cpuMs: number;
+  readonly error?: string;
+}
 
 /** The pause between rounds. A measurement can underestimate a stall by at most this much. */
 const pauseMs = 5;
-const [address, pid] = process.argv.slice(2);
-const nothing = { waitMs: 0, cpuMs: 0 };
+const [address = '', pid] = process.argv.slice(2);
+const nothing: Report = { waitMs: 0, cpuMs: 0 };
 let worst = nothing;
 let isReportDue = false;
 
@@ -18,19 +25,19 @@ process.on('disconnect', () => process.exit());
 process.on('message', () => {
   isReportDue = true;
 });
-process.send('ready');
+process.send!('ready');
 for (;;) {
   await client.round().catch((error) => {
     worst = { ...worst, error: `the healthy client failed: ${error.message}` };
   });
   if (isReportDue) {
-    process.send(worst);
+    process.send!(worst);
     [worst, isReportDue] = [nothing, false];
   }
   await sleep(pauseMs);
 }
 
-async function timed(work) {
+async function timed(work: () => Promise<void>) {
   const [startMs, startCpuMs] = [performance.now(), brokerCpuMs()];
   await work();
   const waitMs = performance.now() - startMs;

@@ -1,7 +1,18 @@
 /** A thread that produces and fetches one record every 100 ms, and reports its maximum latency. */
-import { parentPort, workerData } from 'node:worker_threads';
-import { connectHealthyClient } from '../healthy-client.mjs';
 
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { timed } from '../../harness/wait.ts';
+import { connectHealthyClient } from '../healthy-client.ts';
+
+export interface Report {
+  readonly rounds: number;
+  readonly worstWaitMs: number;
+  readonly error: string | null;
+}
+
+assert.ok(parentPort);
 const intervalMs = 100;
 const client = await connectHealthyClient(workerData.address, timed);
 let isStopping = false;
@@ -20,15 +31,9 @@ for (let isLast = false; !isLast && error === null; rounds++) {
   try {
     worstWaitMs = Math.max(worstWaitMs, await client.round());
   } catch (failure) {
-    error = `the healthy client failed: ${failure.message}`;
+    error = `the healthy client failed: ${failure}`;
   }
-  await new Promise((resolve) => setTimeout(resolve, Math.max(0, startedMs + intervalMs - performance.now())));
+  await sleep(Math.max(0, startedMs + intervalMs - performance.now()));
 }
 client.close();
-parentPort.postMessage({ rounds, worstWaitMs, error });
-
-async function timed(work) {
-  const startedMs = performance.now();
-  await work();
-  return performance.now() - startedMs;
-}
+parentPort.postMessage({ rounds, worstWaitMs, error } satisfies Report);
