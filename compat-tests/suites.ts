@@ -220,6 +220,11 @@ const cluster: Suites = {
     files: ['cluster/mixed.test.ts'],
     short: '--short',
   },
+  extensions: {
+    does: "the CLI and the HTTP API do without Samsa's own requests on Apache Kafka's brokers, also in a mixed cluster",
+    tier: 'nightly',
+    files: ['cluster/extensions.test.ts'],
+  },
   machines: {
     does: 'machines join through one address and are rebalanced under load, then one is lost; the full run needs root',
     tier: 'nightly',

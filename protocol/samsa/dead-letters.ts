@@ -18,6 +18,8 @@ export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
 /** Appended to a dead-letter topic's name, for the topic that tracks which letters were retried or discarded. */
 export const RESOLVED_TOPIC_SUFFIX = '.resolved';
+/** A header of the records in that topic; see `client/share/dead-letter-log.ts`. */
+export const SPAN_HEADER = 'samsa-dlq-span';
 
 /**
  * Returns why a topic cannot take dead letters, if its name is that of a queue's state or retries. The broker writes

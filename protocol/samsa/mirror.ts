@@ -21,6 +21,9 @@ export interface MirrorTopicState {
   readonly overtaken?: string | undefined;
 }
 
+/** The record header that names the schema registry from which a record was copied. */
+export const ORIGIN_HEADER = 'samsa-copied-from';
+
 /** The mirror name given to the topics that `samsa restore` writes to. */
 export const RESTORE_MIRROR = 'restore';
 

@@ -1,5 +1,7 @@
 /** Reads and writes the raw records of a cluster's `_schemas`. */
-import { ORIGIN_HEADER, RegistrySnapshot } from '../../src/admin/copy/registry-snapshot.ts';
+
+import { ORIGIN_HEADER } from '../../protocol/samsa/mirror.ts';
+import { RegistrySnapshot } from '../../src/admin/copy/registry-snapshot.ts';
 import { offsetRangeOf } from '../../src/admin/copy/schemas.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';

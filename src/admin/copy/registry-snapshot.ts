@@ -4,14 +4,12 @@
  */
 import { createHash } from 'node:crypto';
 import type { Record } from '../../../protocol/records/batch.ts';
+import { ORIGIN_HEADER } from '../../../protocol/samsa/mirror.ts';
 import { isReference } from '../../client/schemas/schema-content.ts';
 import { excessOfRecord, HIGHEST_IDS_KEY, MAX_ID, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { IntegerSet, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
-
-/** The record header that names the registry from which a record was copied. */
-export const ORIGIN_HEADER = 'samsa-copied-from';
 
 /** The latest record of a schema version, a setting or a context. Its key is in Samsa's format. */
 export interface Entry extends SchemaRecord {

@@ -1,12 +1,13 @@
 /** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { ORIGIN_HEADER } from '../../../protocol/samsa/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { existing, listOffsets } from '../../client/consume/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { brokerLimits, mapInSlices } from './limits.ts';
-import { ORIGIN_HEADER, RegistrySnapshot } from './registry-snapshot.ts';
+import { RegistrySnapshot } from './registry-snapshot.ts';
 import { type SchemaScope, type SchemaSelection, selectSchemas } from './schema-selection.ts';
 
 const MIB = 1024 ** 2;

@@ -10,7 +10,12 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { DLQ_HEADER_PREFIX, MAX_ERROR_LENGTH, RESOLVED_TOPIC_SUFFIX } from '../../../protocol/samsa/dead-letters.ts';
+import {
+  DLQ_HEADER_PREFIX,
+  MAX_ERROR_LENGTH,
+  RESOLVED_TOPIC_SUFFIX,
+  SPAN_HEADER,
+} from '../../../protocol/samsa/dead-letters.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
@@ -39,7 +44,6 @@ const MAX_STATE_BYTES = 1024 ** 2;
 const MAX_PREDECESSORS = 4;
 /** The limit for the state that is written for one topic: about 10,000 ranges. */
 const MAX_WRITTEN_BYTES = Math.floor(MAX_STATE_BYTES / (MAX_PREDECESSORS + 1));
-const SPAN_HEADER = 'samsa-dlq-span';
 const DELETE_ADVICE = 'If you delete that topic, resolved dead letters are listed again';
 
 export interface DeadLetterLog {
