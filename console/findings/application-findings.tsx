@@ -1,10 +1,11 @@
-import { createContext, useContext } from 'react';
+import { createContext, useContext, useState } from 'react';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
 import { href } from '../app/navigation.ts';
 import { type Loaded, useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { FindingCard } from './finding-card.tsx';
+import { SkipRecord, type StuckRecord } from './skip-record.tsx';
 import { TITLES, worstFirst } from './titles.ts';
 
 const REFRESH_MS = 3000;
@@ -75,12 +76,15 @@ interface ApplicationFindingsProps {
 
 /** Lists likely mistakes in applications, each with its fix and a link to the record that it concerns. */
 export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
-  if (findings.length === 0) return null;
+  // The dialog outlives its finding, which may clear when the user stops the consumer.
+  const [skipping, setSkipping] = useState<StuckRecord>();
+  if (findings.length === 0 && skipping === undefined) return null;
   return (
     <section className="finding-cards" aria-label="Findings">
       {findings.map((finding) => (
-        <FindingCard key={keyOf(finding)} finding={finding} />
+        <FindingCard key={keyOf(finding)} finding={finding} onSkip={setSkipping} />
       ))}
+      {skipping !== undefined && <SkipRecord record={skipping} onClose={() => setSkipping(undefined)} />}
     </section>
   );
 }

@@ -1,4 +1,3 @@
-import { useState } from 'react';
 import { COMMAND } from '../../src/common/collections/advice.ts';
 import type { ApplicationFinding } from '../api/diagnostics.ts';
 import { canWrite } from '../app/mode.ts';
@@ -6,13 +5,16 @@ import { href } from '../app/navigation.ts';
 import { CopyButton } from '../parts/copy-button.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
-import { SkipRecord, type StuckRecord } from './skip-record.tsx';
+import type { StuckRecord } from './skip-record.tsx';
 import { TITLES } from './titles.ts';
 
-export function FindingCard({ finding }: { readonly finding: ApplicationFinding }) {
+interface FindingCardProps {
+  readonly finding: ApplicationFinding;
+  readonly onSkip: (record: StuckRecord) => void;
+}
+
+export function FindingCard({ finding, onSkip }: FindingCardProps) {
   const { code, status, text, advice, groupId, topic, partition, offset } = finding;
-  // The dialog keeps the record that the user chose, even if the finding moves on to another.
-  const [skipping, setSkipping] = useState<StuckRecord>();
   const stuck = stuckRecordOf(finding);
   return (
     <article className={`finding-card is-${status}`}>
@@ -27,7 +29,7 @@ export function FindingCard({ finding }: { readonly finding: ApplicationFinding 
       <div className="advice">{advice.split(COMMAND).map(advicePart)}</div>
       <footer>
         {canWrite && stuck !== undefined && (
-          <OpenButton size="compact-sm" isDangerous onClick={() => setSkipping(stuck)}>
+          <OpenButton size="compact-sm" isDangerous onClick={() => onSkip(stuck)}>
             Skip the record
           </OpenButton>
         )}
@@ -39,7 +41,6 @@ export function FindingCard({ finding }: { readonly finding: ApplicationFinding 
           <a href={href(['topics', topic])}>Show the topic</a>
         )}
       </footer>
-      {skipping !== undefined && <SkipRecord record={skipping} onClose={() => setSkipping(undefined)} />}
     </article>
   );
 }

@@ -50,7 +50,10 @@ export function SkipRecord({ record, onClose }: SkipRecordProps) {
         )}
         {message.failure !== undefined && <Failure failure={message.failure} />}
         {members.length > 0 && (
-          <p className="note">The group has {counted(members.length, 'member')}. Stop its consumers first.</p>
+          <p className="note">
+            The group has {counted(members.length, 'member')}. Stop its consumers first. One that was killed stays until
+            its session times out.
+          </p>
         )}
       </Form>
     </Modal>

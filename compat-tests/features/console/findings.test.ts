@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import kafkajs from 'kafkajs';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
 import { useBroker } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
 import { closeBrowser, fitsWindow, onPage, seriousOn } from './browser.ts';
 
 const broker = await useBroker({ http: true, startTimeoutMs: 120_000 });
@@ -110,3 +111,91 @@ test("a trace marks errors, and leaves out the console's polling", () =>
     );
     await seriousOn(page, 'a trace with an error');
   }));
+
+const payment = (id: number, city: string) =>
+  JSON.stringify({ specversion: '1.0', type: 'com.example.payment', source: '/shop', data: { id, city } });
+
+test('the findings page puts the worst first, and skips a poison pill in one partition', async () => {
+  const admin = kafkaOf('setup').admin();
+  const retry = { initialRetryTime: 50, maxRetryTime: 50 };
+  const handled: number[] = [];
+  let restarts = true;
+  const start = async () => {
+    const consumer = kafkaOf('ledger').consumer({
+      groupId: 'accounts',
+      maxWaitTimeInMs: 100,
+      retry: { ...retry, restartOnFailure: async () => restarts },
+    });
+    onTestFinished(() => consumer.disconnect());
+    await consumer.subscribe({ topic: 'payments', fromBeginning: true });
+    await consumer.run({
+      async eachMessage({ message }) {
+        const { id, city } = JSON.parse(String(message.value)).data;
+        if (city === 'Atlantis') throw new Error('unknown city');
+        handled.push(id);
+      },
+    });
+    return consumer;
+  };
+  const send = (partition: number, ...values: string[]) =>
+    shop.send({ topic: 'payments', messages: values.map((value) => ({ partition, value })) });
+  await admin.createTopics({ topics: [{ topic: 'payments', numPartitions: 2 }] }).finally(() => admin.disconnect());
+  await send(1, payment(1, 'Oslo'), payment(2, 'Atlantis'), payment(3, 'Lima'));
+  const crashing = await start();
+
+  await onPage(
+    `${broker.url}/#/findings`,
+    async (page) => {
+      const card = page.getByRole('article').filter({ hasText: /stuck on one record\s*warning/ });
+      await card.getByRole('button', { name: 'Copy the command' }).last().click({ timeout: 90_000 });
+      assert.match(
+        await page.evaluate<string>('navigator.clipboard.readText()'),
+        /^(npx samsa-kafka|samsa) group reset accounts --topic payments:1 --to 2 -b \S+$/,
+      );
+      assert.match((await page.getByRole('heading', { level: 2 }).allInnerTexts()).join(), /stuck.*open transaction/);
+      await seriousOn(page, 'findings');
+      await page.emulateMedia({ colorScheme: 'dark' });
+      await page.setViewportSize({ width: 400, height: 800 });
+      await fitsWindow(page, 'findings, narrow');
+      await page.setViewportSize({ width: 1280, height: 720 });
+
+      await card.getByRole('button', { name: 'Skip the record' }).click();
+      await page.getByRole('dialog').getByText('Atlantis').waitFor();
+      await page.getByText('Stop its consumers first').waitFor();
+      await seriousOn(page, 'skipping a record');
+      restarts = false;
+      await new Promise((resolve) => crashing.on('consumer.crash', ({ payload }) => payload.restart || resolve(null)));
+      await send(0, payment(4, 'Rome'), payment(5, 'Kyiv'));
+      await page.getByRole('button', { name: 'Skip', exact: true }).click();
+      await card.waitFor({ state: 'detached' });
+    },
+    { permissions: ['clipboard-read', 'clipboard-write'] },
+  );
+  await start();
+  await until('the other records', () => handled.length >= 4);
+  assert.deepEqual(handled.sort(), [1, 3, 4, 5]);
+});
+
+test('a dead letter is found by a field column, and sent to another topic', async () => {
+  await shop.send({ topic: 'refunds', messages: [{ value: 'first' }] });
+  const values = [payment(1, 'Oslo'), 'not JSON', payment(2, 'Lima')];
+  await shop.send({ topic: 'refunds.dlq', messages: values.map((value) => ({ key: 'ada', value })) });
+  await onPage(`${broker.url}/#/topics/refunds.dlq`, async (page) => {
+    await page.getByRole('button', { name: 'Columns' }).click();
+    for (const name of ['data.id', 'data.city']) await page.getByRole('checkbox', { name }).check();
+    await seriousOn(page, 'field columns');
+    await page.reload();
+    await page.getByRole('cell', { name: 'not JSON' }).waitFor();
+    await page
+      .getByRole('row', { name: /ada 2 Lima$/ })
+      .getByRole('button')
+      .click();
+    await page.getByRole('button', { name: 'Send again' }).click();
+    await page.getByRole('dialog').getByLabel('Topic').selectOption('refunds');
+    await seriousOn(page, 'sending to another topic');
+    await page.getByRole('button', { name: 'Send', exact: true }).click();
+    await page.getByText('Sent to refunds, partition 0, offset 1').waitFor();
+    await page.goto(`${broker.url}/#/topics/refunds`);
+    await page.getByRole('row', { name: /ada .*specversion.*Lima/ }).waitFor();
+  });
+});
