@@ -2,7 +2,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { count } from '../../common/collections/wording.ts';
-import { SystemClock } from '../../common/platform/clock.ts';
 import { Output, type OutputStream } from '../commands/output.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
@@ -17,6 +16,7 @@ import { confirmReference, establishReference, type Reference } from './referenc
 import { conclusion, failureLines, junitXml, type Report, remarksOn, section } from './report/format.ts';
 import { type RunResult, replayCommand, resultOf } from './report/result.ts';
 import { gapsOf, summarize, whyUndecided } from './report/summary.ts';
+import { StallFreeClock } from './run/stall-free-clock.ts';
 import { runTrial } from './trial.ts';
 
 /** Longer than kafkajs, Sarama and kafka-go retry by default. */
@@ -89,7 +89,7 @@ function setupOf(config: Config, { env, stderr }: ChaosHost, signal: AbortSignal
   return {
     ...config,
     env,
-    clock: new SystemClock(),
+    clock: new StallFreeClock(),
     signal,
     outageMs: flags.outage ?? DEFAULT_OUTAGE_MS,
     settleMs: flags.settle ?? DEFAULT_SETTLE_MS,
@@ -112,7 +112,7 @@ async function runAll(setup: Setup, progress: Output, runs: RunResult[], replayO
   const { profile } = reference;
   const trials = flags.replay === undefined ? plan(profile, flags.runs) : replay(profile, flags.replay, flags.runs);
   for (const [index, trial] of trials.entries()) {
-    const startedMs = clock.monotonic();
+    const startedMs = clock.now();
     const outcome = await runTrial(setup, reference, trial);
     let result = resultOf(outcome, reference.outputs, flags);
     if (isFailed(result) && result.missing.length > 0 && result.unexpected.length > 0) {
@@ -121,7 +121,7 @@ async function runAll(setup: Setup, progress: Output, runs: RunResult[], replayO
       reportIgnored(known, reference, progress);
       result = resultOf(outcome, reference.outputs, flags);
     }
-    const run = { ...result, replay: replayOf(trial.id), durationMs: Math.round(clock.monotonic() - startedMs) };
+    const run = { ...result, replay: replayOf(trial.id), durationMs: Math.round(clock.now() - startedMs) };
     runs.push(run);
     const [color, mark] = MARKS[run.status];
     const text = [run.description, remarksOn(run)].filter(Boolean).join(': ');

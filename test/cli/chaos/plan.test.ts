@@ -23,6 +23,16 @@ test('a plan has only the moments that the application has', () => {
   expect(idsOf({ ...pipeline, proxy: true })).toContain('dependency-down:mid-input:1');
 });
 
+test('a topic that is written after another gets faults of its own', () => {
+  const second = { ...produce, topic: 'audit' };
+  const saga = { ...pipeline, steps: [fetch, produce, second, commit] };
+  const id = 'refuse-writes:before-produce:1:audit';
+  expect(idsOf(saga)).toContain(id);
+  checkTrialId(id);
+  expect(trialOf(saga, id).targets).toEqual([second]);
+  expect(() => trialOf(pipeline, id)).toThrow('does not apply');
+});
+
 test('a platform without signals gets no SIGTERM and no pause', () => {
   expect(idsOf(pipeline).join()).toMatch(/terminate.*pause/);
   expect(idsOf({ ...pipeline, signals: false }).join()).not.toMatch(/terminate|pause/);

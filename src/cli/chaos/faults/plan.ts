@@ -94,7 +94,7 @@ export interface Profile {
 
 /** One fault at one moment. */
 export interface Trial {
-  /** For `--replay`, such as `kill:after-commit:1`. */
+  /** For `--replay`, such as `kill:after-commit:1` or `refuse-once:before-produce:1:invoices`. */
   readonly id: string;
   readonly description: string;
   readonly fault: FaultName;
@@ -105,14 +105,18 @@ export interface Trial {
 }
 
 /**
- * By default, tries each kind at its first moment, which every run reaches however its records are batched, and then
- * kills the application in the middle of its work. With `runs`, further rounds spread over the remaining moments.
+ * By default, tries each kind at its first moment, which every run reaches however its records are batched. Then it
+ * aims at the topics that are written later, and kills the application in the middle of its work.
+ * With `runs`, further rounds spread over the remaining moments.
  */
 export function plan(profile: Profile, runs?: number): Trial[] {
   const first = firstRound(profile);
   const countOf = ({ targets }: Trial): number => Math.max(1, ...targets.map(({ count }) => count));
   const middle = first.filter((trial) => trial.fault === 'kill' && countOf(trial) > 1);
-  const trials = [...first, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
+  const laterTopics = first
+    .filter(({ fault }) => fault === 'hold-output' || fault === 'refuse-writes')
+    .flatMap((trial) => trial.targets.slice(1).map(({ topic }) => at(trial, 1, topic)));
+  const trials = [...first, ...laterTopics, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
   for (let round = 1; first.length > 0 && trials.length < (runs ?? 0); round++) {
     // Multiples of the golden ratio fill an interval evenly.
     const share = (round * 0.618034) % 1;
@@ -131,7 +135,7 @@ export function checkAccepted(accepted: string): void {
 /** Throws if `id` is not the ID of a trial, whatever the application. */
 export function checkTrialId(id: string): void {
   const kinds = KINDS.map((kind) => kind.join(':'));
-  if (kinds.includes(/^(.*):[1-9]\d{0,8}$/.exec(id)?.[1] ?? '')) return;
+  if (kinds.includes(/^([^:]*:[^:]*):[1-9]\d{0,8}(:[^:]+)?$/.exec(id)?.[1] ?? '')) return;
   throw new UntestableError(`--replay ${id} is invalid. Use one of ${kinds.map((kind) => `${kind}:N`).join(', ')}`);
 }
 
@@ -144,10 +148,12 @@ export function replay(profile: Profile, id: string, runs = 8): Trial[] {
 }
 
 export function trialOf(profile: Profile, id: string): Trial {
-  const [fault, moment, nth] = id.split(':');
+  const [fault, moment, nth, topic] = id.split(':');
   const found = firstRound(profile).find((trial) => trial.fault === fault && trial.moment === moment);
-  if (found === undefined) throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
-  return at(found, Number(nth));
+  const hasTopic = topic === undefined || found?.targets.some((target) => target.topic === topic);
+  if (found === undefined || !hasTopic)
+    throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
+  return at(found, Number(nth), topic);
 }
 
 function firstRound(profile: Profile): Trial[] {
@@ -159,7 +165,17 @@ function firstRound(profile: Profile): Trial[] {
   });
 }
 
-function at({ fault, moment, targets }: Pick<Trial, 'fault' | 'moment' | 'targets'>, nth: number): Trial {
-  const description = `${FAULTS[fault].text} ${MOMENTS[moment].text.replace('#', String(nth))}`;
-  return { id: `${fault}:${moment}:${nth}`, description, fault, moment, nth, targets };
+function at(
+  { fault, moment, targets }: Pick<Trial, 'fault' | 'moment' | 'targets'>,
+  nth: number,
+  topic?: string,
+): Trial {
+  return {
+    id: [fault, moment, nth, topic].filter(Boolean).join(':'),
+    description: `${FAULTS[fault].text} ${MOMENTS[moment].text.replace('#', topic ? `${nth} to ${topic}` : `${nth}`)}`,
+    fault,
+    moment,
+    nth,
+    targets: targets.filter((target) => topic === undefined || target.topic === topic),
+  };
 }

@@ -53,7 +53,7 @@ async function readBack(broker: TestBroker, { name, records: declared = [] }: In
 /** Splits input into the parts for before, during and after a fault. The first gets half, so that it forms a batch. */
 export function inWaves<T>(operations: readonly T[]): T[][] {
   const { length } = operations;
-  const quarter = Math.max(1, Math.floor(length / 4));
+  const quarter = Math.max(1, Math.floor((length + 1) / 4));
   const first = Math.max(1, length - 2 * quarter);
   return [operations.slice(0, first), operations.slice(first, first + quarter), operations.slice(first + quarter)];
 }

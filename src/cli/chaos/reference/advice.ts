@@ -104,8 +104,9 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
 }
 
 function inputLines(run: Run): string[] {
-  const { readTopics, namedTopics, joinedGroups } = run.history;
-  const topics = [...(readTopics.size === 0 && joinedGroups.size > 0 ? namedTopics : readTopics)];
+  const { readTopics, namedTopics, apis } = run.history;
+  // A consumer neither joins nor fetches while its topics do not exist.
+  const topics = [...(readTopics.size === 0 && apis.has('FindCoordinator') ? namedTopics : readTopics)];
   const records = ['a', 'b', 'a'].map((key, index) => `      - { key: ${key}, value: { json: { id: ${index + 1} } } }`);
   const [port] = run.input.isDriven ? [] : ports(run).listening.sort((a, b) => a - b);
   return [

@@ -54,7 +54,7 @@ export class Network {
     await this.#broker?.stop();
   }
 
-  async #startBroker(init: InitState): Promise<TestBroker> {
+  async #startBroker(init: InitState, attempts = 3): Promise<TestBroker> {
     const { brokers, set = [], host = LOOPBACK, port = 0 } = this.#flags;
     if (brokers !== undefined || set.some((setting) => /^(advertised\.)?listeners=/.test(setting))) {
       if (host === LOOPBACK) return TestBroker.start(this.#flags, init);
@@ -69,7 +69,12 @@ export class Network {
       `advertised.listeners=PLAINTEXT://${hostAndPort(host, this.kafka.port)}`,
       `http.allowed.hosts=${host}`,
     ];
-    return TestBroker.start({ set: [...own, ...set] }, init);
+    return TestBroker.start({ set: [...own, ...set] }, init).catch(async (failure: unknown) => {
+      // Another socket may have taken the free port in the meantime.
+      if (attempts === 1) throw failure;
+      await this.kafka?.close();
+      return this.#startBroker(init, attempts - 1);
+    });
   }
 
   async #forward(port: number, targetHost: string, targetPort: number): Promise<TcpProxy> {
