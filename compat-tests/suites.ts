@@ -506,17 +506,31 @@ const diagnostics: Suites = {
     short: '--short',
   },
   chaos: {
-    does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes; its guide runs as written',
+    does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes',
     // Applications that keep running are judged by real-time windows. The gate has test/cli/chaos/.
     tier: 'nightly',
-    files: ['diagnostics/chaos/chaos.mjs', 'diagnostics/chaos/guide.mjs'],
-    short: '--only bugs,fixed --clients librdkafka --designs swallowed-error --replays 1 --runs 4',
+    files: ['diagnostics/chaos/clients.test.ts'],
+    short: '--short --replays 1 --runs 4',
+  },
+  'chaos-services': {
+    does: '`samsa chaos` gives the right verdict and cause for APIs, relays, sagas, dual writes, outages and bad records',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/services.test.ts'],
+    short: '--short',
+  },
+  'chaos-guide': {
+    does: 'docs/chaos.md runs as written, with PostgreSQL and Podman',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/guide.test.ts'],
+    setup: 'diagnostics/chaos/guide.setup.ts',
+    isSandboxed: true,
+    short: '--short',
   },
   'chaos-kafka': {
     does: 'the bugs that `samsa chaos` finds also lose or duplicate records on Apache Kafka',
     tier: 'nightly',
-    files: ['diagnostics/chaos/apache-kafka.mjs'],
-    short: '--clients librdkafka --designs commit-first,swallowed-error',
+    files: ['diagnostics/chaos/apache-kafka.test.ts'],
+    short: '--short',
   },
   'findings-applications': {
     does: "the clients' own suites, Kafka's tools, Streams and Connect cause no warning that is not true",

@@ -21,7 +21,7 @@ import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** A billing service on the Java client: {@code Billing DESIGN buggy|fixed}. applications.mjs describes the designs. */
+/** A billing service on the Java client: {@code Billing DESIGN buggy|fixed}. applications.ts describes the designs. */
 public class Billing {
   static boolean isBuggy;
   static volatile boolean isRunning = true;

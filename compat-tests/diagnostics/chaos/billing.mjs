@@ -1,4 +1,4 @@
-/** A billing service on kafkajs: `billing.mjs DESIGN buggy|fixed`. applications.mjs describes the designs. */
+/** A billing service on kafkajs: `billing.mjs DESIGN buggy|fixed`. applications.ts describes the designs. */
 import { randomUUID } from 'node:crypto';
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

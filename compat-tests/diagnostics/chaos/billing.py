@@ -1,4 +1,4 @@
-"""A billing service on librdkafka: `billing.py DESIGN buggy|fixed`. applications.mjs describes the designs."""
+"""A billing service on librdkafka: `billing.py DESIGN buggy|fixed`. applications.ts describes the designs."""
 import os
 import signal
 import sys

@@ -1,4 +1,4 @@
-"""Services as teams write them, each with and without one bug: `shop.py DESIGN buggy|fixed`. See designs.ts."""
+"""Services as teams write them, each with and without one bug: `shop.py DESIGN buggy|fixed`."""
 import json
 import os
 import sqlite3
@@ -26,6 +26,13 @@ def send(topic, key, value):
 
 def bill(order):
     send("invoices", order["id"], json.dumps({"order": order["id"], "invoiced": order["status"]}))
+
+
+def bill_carelessly(order):
+    try:
+        bill(order)
+    except KafkaException as error:
+        print(error, flush=True)
 
 
 def parse(record):
@@ -113,11 +120,7 @@ def logged_error():
 def row_and_send():
     def handle(order):
         store(order)
-        try:
-            bill(order)
-        except KafkaException:
-            if not is_buggy:
-                raise
+        (bill_carelessly if is_buggy else bill)(order)
 
     consume(handle)
 
@@ -158,7 +161,7 @@ def saga_payments():
 
 
 def saga_billing():
-    consume(bill, topic="payments", auto_commits=is_buggy)
+    consume(bill_carelessly if is_buggy else bill, topic="payments")
 
 
 def api():

@@ -1,16 +1,26 @@
 /** The applications of the `chaos` suite: the same billing service in three clients, each with and without a bug. */
 
-import { chaosClassPath, chaosStreamsClassPath, folder, pythonWith } from '../../harness/install.ts';
-import { quickJvm } from '../../harness/java/jvm.ts';
+import type { Command } from '../../harness/commands.ts';
+import { folder, pythonWith } from '../../harness/install.ts';
+import { compileJava, quickJvm } from '../../harness/java/jvm.ts';
+import { HERE } from './support.ts';
+
+export type Version = 'buggy' | 'fixed';
 
 /** The keys of the records in orders.yaml. */
 export const ORDERS = Array.from({ length: 8 }, (_, index) => `order-${index + 1}`);
 
-/**
- * For each design, what its buggy version does wrong, and the `problem` that must be reported. `judge` is how a user
- * would state the expected result; it says nothing about faults. `only` lists the clients of each version, if not all.
- */
-export const designs = {
+interface Design {
+  /** What its buggy version does wrong. */
+  readonly bug: string;
+  readonly problem: 'lost' | 'duplicated' | 'check-failed';
+  /** How a user would state the expected result. It says nothing about faults. */
+  readonly judge?: 'check' | 'exactly-once';
+  /** The clients of each version, if not all. */
+  readonly only?: Record<Version, string[]>;
+}
+
+const designs: Record<string, Design> = {
   'commit-first': { bug: 'commits before processing', problem: 'lost' },
   'worker-pool': { bug: 'auto-commits with a worker pool', problem: 'lost' },
   'no-flush': { bug: 'does not flush before committing', problem: 'lost' },
@@ -41,10 +51,27 @@ export const designs = {
 };
 
 /** For each client, the command that takes a design and `buggy` or `fixed`. */
-export const clients = {
-  librdkafka: () => [pythonWith('clients/librdkafka'), folder('diagnostics/chaos', 'billing.py')],
-  kafkajs: () => [process.execPath, folder('diagnostics/chaos', 'billing.mjs')],
-  java: () => ['java', ...quickJvm, '-cp', chaosClassPath(), 'Billing'],
+const clients: Record<string, () => Command> = {
+  librdkafka: () => [pythonWith(HERE), folder(HERE, 'billing.py')],
+  kafkajs: () => [process.execPath, folder(HERE, 'billing.mjs')],
+  java: () => ['java', ...quickJvm, '-cp', compileJava(HERE, ['Billing']), 'Billing'],
 };
 
-export const streams = () => ['java', ...quickJvm, '-cp', chaosStreamsClassPath(), 'Sales'];
+/** Every design in every client that has this version of it. */
+export function applications(version: Version) {
+  return Object.entries(clients).flatMap(([client, program]) =>
+    Object.entries(designs)
+      .filter(([, { only }]) => only?.[version].includes(client) ?? true)
+      .map(([design, rest]) => ({
+        ...rest,
+        client,
+        design,
+        version,
+        command: (): Command => [...program(), design, version],
+      })),
+  );
+}
+
+export function streams(): Command {
+  return ['java', ...quickJvm, '-cp', compileJava(HERE, ['Sales'], 'features/transactions/streams.pom.xml'), 'Sales'];
+}

@@ -1,0 +1,110 @@
+/**
+ * Runs docs/chaos.md as written, with PostgreSQL and Podman. Each of its files finds a bug, and passes the corrected twin.
+ *
+ *   --targeted   injects only the fault that exposes each bug, instead of all
+ */
+import assert from 'node:assert/strict';
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, test } from 'vitest';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { outputOf } from '../../harness/commands.ts';
+import { podman, useContainers } from '../../harness/containers.ts';
+import { folder } from '../../harness/install.ts';
+import { fullTest, isShort, suiteOptions } from '../../harness/suite.ts';
+import type { Version } from './applications.ts';
+import { assertFails, assertPasses, chaosWith, HERE, Project, type Result } from './support.ts';
+
+const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
+const ENV = { PORT: '8080', PGHOST: 'localhost', PGUSER: 'postgres' };
+
+const page = readFileSync(folder('../docs/chaos.md'), 'utf8');
+
+/** The first code block in a language after a heading. */
+function block(heading: string, language: string): string {
+  const [, code] = new RegExp(`# ${heading}\n.*?^\`\`\`${language}\n(.*?)^\`\`\`$`, 'ms').exec(page) ?? [];
+  return code ?? assert.fail(`the guide has no ${language} under ${heading}`);
+}
+
+useContainers();
+
+beforeAll(async () => {
+  const home = temporaryDirectory('postgres');
+  chmodSync(home, 0o777);
+  const program = join('/usr/lib/postgresql', readdirSync('/usr/lib/postgresql')[0]!, 'bin', 'pg_ctl');
+  const control = (...args: string[]) =>
+    outputOf(['runuser', '-u', 'postgres', '--', program, '-D', 'data', ...args], { cwd: home });
+  await control('init', '-o', '--no-sync --auth=trust');
+  await control('start', '-l', 'log', '-o', `-F -k ${home}`);
+  const tables =
+    'CREATE TABLE orders (id serial, item text, at timestamp DEFAULT now()); CREATE TABLE outbox (id int, item text)';
+  await outputOf(['psql', '-c', tables], { env: ENV });
+  return () => control('stop', '-m', 'immediate');
+});
+
+describe('the first service', () => {
+  const service = block('Start with a service', 'python');
+  const find = block('Find the bug', 'sh').trim();
+  const run = (code: string, line: string) => {
+    const project = new Project(block('Start with a service', 'yaml'));
+    project.write('billing.py', code);
+    return project.shell(`${line} 2>&1`);
+  };
+
+  test('the README shows the command of the guide', () => {
+    assert.ok(readFileSync(folder('../README.md'), 'utf8').includes(`$ ${find}\n`));
+  });
+
+  test("the guide's service fails as the guide shows", async () => {
+    const { code, out } = await run(service, find);
+    assert.equal(code, 1, out);
+    // The number of planned runs and the requests around the fault depend on how the client batches.
+    const stable = (text: string) => text.replace(/1\/\d+|\d+ other|What happened:.*?\n\n/gs, '');
+    assert.equal(stable(out), stable(block('Find the bug', 'text')));
+    assert.match(out, /OffsetCommit orders-0 at 1\n {2}-- SIGKILL\n/);
+  });
+
+  for (const line of block('Fix it', 'sh').trim().split('\n')) {
+    test(`the corrected service passes: ${line}`, async () => {
+      const without = (sign: string) =>
+        block('Fix it', 'diff')
+          .replaceAll(new RegExp(`^\\${sign}.*\n`, 'gm'), '')
+          .replaceAll(/^./gm, '');
+      const { code, out } = await run(
+        service.replace(without('+'), without('-')),
+        targeted ? `${line} --runs 4` : line,
+      );
+      assert.equal(code, 0, out);
+    });
+  }
+});
+
+describe.each([
+  ['An HTTP API', 'api', 'refuse-once:before-produce:1', 'lost', /acknowledged before|failed send is ignored/],
+  ['A database', 'sink', 'kill:before-commit:1', 'repeated', /Make the write idempotent/],
+  ['A database', 'careless-sink', 'dependency-down:mid-input:1', 'lost', /dependency is unreachable/],
+  ['A database', 'auto-commit-sink', 'hold-dependency:mid-input:1', 'lost', /committed before the work/],
+  ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /^A dual write/],
+  ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],
+])('%s: %s', (heading, design, fault, problem, cause) => {
+  const config = block(heading, 'yaml');
+
+  async function judge(version: Version): Promise<Result> {
+    const project = new Project(config, ENV);
+    const [script] = /\w+\.py/.exec(config) ?? [];
+    if (script === undefined) {
+      await podman('tag', `billing:${version}`, 'billing');
+      project.write('orders.yaml', readFileSync(folder(HERE, 'orders.yaml'), 'utf8'));
+    } else {
+      project.write(script, `import os; os.execlp("python", "python", os.environ["SHOP"], "${design}", "${version}")`);
+    }
+    const result = await project.report(chaosWith(targeted ? fault : undefined));
+    assert.equal(await podman('ps', '--all', '--quiet'), '');
+    return result;
+  }
+
+  const scenario = ['sink', 'container'].includes(design) ? test : fullTest;
+  test('the setup has at most 15 lines', () => assert.ok(config.trim().split('\n').length <= 15));
+  scenario('the buggy service fails', async () => assertFails(await judge('buggy'), problem, cause));
+  fullTest('its corrected twin passes', async () => assertPasses(await judge('fixed')));
+});
