@@ -64,7 +64,7 @@ describe('cluster client', () => {
     const ids = Array.from({ length: 20 }, (_, id) => id);
     const brokers = ids.map((nodeId) => ({ nodeId, host: 'broker', port: nodeId }));
     let lookups = 0;
-    const send = async ([request]: readonly object[], body: { topics: { partitions: object[] }[] }) => {
+    const send = async ([request]: readonly object[], body: { topics: { partitionIndexes: number[] }[] }) => {
       if (request === metadataRequest) {
         const partitions = Array.from({ length: 400 }, (_, index) => ({
           partitionIndex: index,
@@ -73,8 +73,12 @@ describe('cluster client', () => {
         return { errorCode: 0, clusterId: null, brokers, topics: [{ name: 't', errorCode: 0, partitions }] };
       }
       const errorCode = ++lookups <= 20 ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE;
-      const partitions = body.topics[0]!.partitions.map((each) => ({ ...each, errorCode, offset: 2 }));
-      return { topics: [{ name: 't', partitions }] };
+      const partitions = body.topics[0]!.partitionIndexes.map((partitionIndex) => ({
+        partitionIndex,
+        errorCode,
+        count: 2,
+      }));
+      return { errorCode: ErrorCode.NONE, topics: [{ name: 't', partitions }] };
     };
     const cluster = clusterAt(1, {}, async () => ({ isClosed: false, versionOf: () => 9, close() {}, send }) as never);
     expect(await scheduledCount(cluster, ['t'])).toBe(800);

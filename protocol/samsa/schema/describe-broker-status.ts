@@ -25,7 +25,7 @@ const finding = {
 const tierFailure = {
   partitions: int32('0+'),
   topics: array('0+', 'string'),
-  sinceMs: int64('0+'),
+  sinceMs: float64('0+'),
   reason: string('0+'),
   waitingBytes: int64('0+'),
 };

@@ -15,11 +15,11 @@ import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-client
 import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import { READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
+import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 import { evidenceFromWire } from '../../../src/broker/diagnostics/leader-evidence.ts';
 import { readReport } from '../../../src/client/samsa/reports.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
-import { samsaApis } from '../../../protocol/samsa/schema/requests.ts';
 
 test("ApiVersions lists them only for Samsa's own clients", async () => {
   const client = await (await startTestBroker()).connect();
@@ -94,7 +94,7 @@ test('a report of a megabyte arrives in full', async () => {
   expect(await readReport(broker.localClient().cluster, 1, 'losses')).toEqual(losses);
 });
 
-test('status reports keep their unknown and absent values', () => {
+test('status reports keep their unknown, absent and fractional values', () => {
   const mirror = { name: 'm', source: 'a:1', problem: null, partitions: 2, lag: null, topics: [], sync: null };
   const account = { copied: { groups: 1, acls: 2, subjects: 3, delayedMessages: 4 }, notCopied: ['users'] };
   const reports = {
@@ -103,7 +103,10 @@ test('status reports keep their unknown and absent values', () => {
       { status: 'problem', text: 'b', advice: 'c', topics: [], cause: 'd', isConsequence: true },
     ],
     mirrors: [mirror, { ...mirror, lag: 0, topics: [{ topic: 't', lag: null, problem: 'p' }], account }],
-    tier: { remoteBytes: [['t', 2 ** 40]], failure: null },
+    tier: {
+      remoteBytes: [['t', 2 ** 40]],
+      failure: { partitions: 1, topics: ['t'], sinceMs: 0.5, reason: 'r', waitingBytes: 0 },
+    },
   } satisfies Partial<BrokerReports>;
   const [, response] = DESCRIBE_BROKER_STATUS;
   const { limits, mirrors, tier } = statusFromWire(
@@ -122,7 +125,9 @@ test("another broker's times are converted to this broker's clock, but its durat
 });
 
 test('docs/extensions.md lists every API with its key and versions', () => {
-const page = readFileSync(new URL('../../../docs/extensions.md', import.meta.url), 'utf8');
-const rows = samsaApis.map(({ request }) => `| ${request.apiKey} | ${request.name.replace(/Request$/, '')} | ${request.versions}`);
-expect(page.match(/^\| \d+ \| \w+ \| \S+/gm)).toEqual(rows);
+  const page = readFileSync(new URL('../../../docs/extensions.md', import.meta.url), 'utf8');
+  const rows = samsaApis.map(
+    ({ request }) => `| ${request.apiKey} | ${request.name.replace(/Request$/, '')} | ${request.versions}`,
+  );
+  expect(page.match(/^\| \d+ \| \w+ \| \S+/gm)).toEqual(rows);
 });
