@@ -64,6 +64,10 @@ export class ProducerState {
     return this.#producers.size;
   }
 
+  has(producerId: number): boolean {
+    return this.#producers.has(integerKey(producerId));
+  }
+
   entries(): Iterable<ProducerEntry> {
     return this.#producers.values();
   }
