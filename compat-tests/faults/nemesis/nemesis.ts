@@ -2,7 +2,7 @@
  * Injects faults and later undoes them. The seed determines every choice, but not the timing of the faults relative to
  * client activity.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { batches } from 'samsa-kafka/protocol';
 import type { ClusterNode } from '../../harness/cluster.ts';
@@ -136,7 +136,7 @@ export class Nemesis {
 
   /**
    * Corrupts the last segment of a log while its broker is down. Only the last segment is chosen, because a broker
-   * verifies no other segments at startup.
+   * verifies no other segments at startup. It verifies all of that one only if it has no checkpoint.
    */
   async #flipBit(prefix: string) {
     const node = this.pick(this.#nodes);
@@ -159,6 +159,7 @@ export class Nemesis {
     const position = start + CRC_POSITION + Math.floor(this.#random() * (sizeInBytes - CRC_POSITION));
     bytes[position]! ^= 1 << Math.floor(this.#random() * 8);
     writeFileSync(join(node.data, file), bytes, { flag: 'r+' });
+    rmSync(join(node.data, file, '..', '.samsa-checkpoint'), { force: true });
     return `flip a bit on ${node.id} in ${file} at offset ${baseOffset}`;
   }
 

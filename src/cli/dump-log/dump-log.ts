@@ -30,6 +30,7 @@ const NON_DATA_FILES: ReadonlySet<string> = new Set([
   '.samsa-clock',
   '.samsa-journal',
   '.samsa-logs',
+  '.samsa-checkpoint',
   '.samsa-manifest',
   '.samsa-manifest.outdated',
 ]);
