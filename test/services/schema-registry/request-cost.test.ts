@@ -7,7 +7,7 @@ import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { Call } from '../../../src/services/http/schema-registry/call.ts';
 import { sourceOf } from '../../../src/services/schema-registry/parser.ts';
 import { permanentDeletion, sorted } from '../../../src/services/schema-registry/queries.ts';
-import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.test.ts';
+import { SchemaRegistry, type SchemaRequest } from '../../../src/services/schema-registry/registry.ts';
 import { contextRecord, schemaKey, subjectRecord } from '../../../src/services/schema-registry/store/records.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 
