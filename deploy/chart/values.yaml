@@ -91,8 +91,9 @@ disruptionBudget:
   # With one broker missing, the quorum and min.insync.replicas=2 still hold.
   maxUnavailable: 1
 
+# Enough for 1,000 slow TLS consumers per broker (docs/production.md). For a trial, 512Mi will do.
 resources:
-  requests: { cpu: 250m, memory: 512Mi }
+  requests: { cpu: 250m, memory: 2Gi }
 
 # A broker waits up to 5 minutes until others lead its partitions. It usually takes seconds.
 terminationGracePeriodSeconds: 330
