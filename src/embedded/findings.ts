@@ -46,7 +46,9 @@ export function withMalformedRecord(finding: Found, records: readonly ConsumedMe
   if (next === undefined) return finding;
   const isJson =
     2 * parsed.filter(({ fields }) => fields).length >= parsed.length || String(next.value).startsWith('{');
-  const invalid = [next, ...later.filter(({ value }) => value !== null)].find(({ fields }) => fields === undefined);
+  // kafkajs commits the records before the one that crashes it.
+  const suspects = finding.library === 'kafkajs' ? [] : later.filter(({ value }) => value !== null);
+  const invalid = [next, ...suspects].find(({ fields }) => fields === undefined);
   const lacking = valid[1]?.find((field) => !next.fields?.includes(field) && valid.every((all) => all.includes(field)));
   if (!isJson || (invalid ?? lacking) === undefined) return finding;
   const fault = invalid

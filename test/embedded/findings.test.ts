@@ -183,6 +183,14 @@ describe('assertNoFindings', () => {
     await expect(broker.assertNoFindings()).rejects.toThrow('offset 1 of orders-0');
   });
 
+  test('accepts kafkajs that is shut down before it has reached a malformed record', async () => {
+    await using broker = await startBroker();
+    await using consumer = await consume(broker, RETRY_QUICKLY, async () => void consumer[Symbol.asyncDispose]());
+    await broker.produce('orders', values('{"id":1}', '{"id":2}', 'oops'));
+    await untilLeft(broker);
+    await broker.assertNoFindings();
+  });
+
   test('accepts similar topics that each have a consumer', async () => {
     await using broker = await startBroker();
     await broker.produce('orders', values('a'));

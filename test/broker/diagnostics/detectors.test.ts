@@ -156,6 +156,10 @@ const visits = (stepSeconds: number, stayer = membership(), isStatic = false) =>
 const retrying = (count: number, client = billing, offset = 2) => ({
   reads: [read({ client, rewind: { offset, count, atMs: NOW, intervalMs: 300 } })],
 });
+const retriedTwice = (fetchOffset: number): Changes => ({
+  committed: 2,
+  log: { reads: [read({ offset: fetchOffset, rewind: { offset: 2, count: 2, atMs: NOW, intervalMs: 300 } })] },
+});
 const fourRuns = { reads: [0, 1, 2, 3].map(() => read({ firstOffset: 2, offset: 2, closedMs: ago(1) })) };
 const tenRuns = (stepSeconds: number): Changes => ({
   committed: 2,
@@ -244,6 +248,7 @@ const MISTAKES: [string, Changes, string][] = [
   ['a crash in front of a snappy batch', snappy(2), 'note missing-codec'],
   ['a crash within a snappy batch', snappy(3), 'note stalled-consumer'],
   ['retries until the end of a test', { ...FINAL, committed: 2, log: retrying(4) }, 'warning poison-pill'],
+  ['the first retries at the end of a test', { ...FINAL, ...retriedTwice(2) }, 'warning poison-pill'],
   ['a shutdown at the end of a test', { ...FINAL, ...gone(2, 'left') }, 'note stalled-consumer'],
   ['a process that has exited during a test', { ...FINAL, ...gone(2, 'disconnected') }, 'note stalled-consumer'],
   [
@@ -410,6 +415,8 @@ test.each<[string, Changes]>([
   ['a rolling restart', { history: visits(3, membership({ joinedMs: ago(5) })) }],
   ['restarts of a static member', { history: visits(3, membership(), true) }],
   ['instances that start and stop together', { history: visits(0) }],
+  ['two retries in a running application', retriedTwice(2)],
+  ['two retries that succeed at the end of a test', { ...FINAL, ...retriedTwice(3) }],
   ['three retries', { committed: 2, log: retrying(3) }],
   ['a handler that has worked for 20 seconds', waiting(20, 2)],
   ['a member that is busy with other partitions', waiting(40, 2, {}, { progressMs: ago(1) })],

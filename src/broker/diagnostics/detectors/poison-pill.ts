@@ -5,6 +5,8 @@ import { type Detector, found, showAndSkip, withMemberReads } from './detector.t
 
 /** Applications commonly retry a record three times. */
 const MIN_RETRIES = 4;
+/** A test rarely lasts the nine seconds that kafkajs takes to reach `MIN_RETRIES`. */
+const MIN_FINAL_RETRIES = 2;
 const MIN_RESTARTS = 3;
 /** More runs per minute than a developer's hot reloads cause. */
 const CRASH_LOOP_RUNS = 10;
@@ -50,8 +52,9 @@ function retried(
   if (latest === undefined || nowMs - latest.atMs > RECENT_MS) return undefined;
   const same = rewinds.filter(({ offset }) => offset === latest.offset);
   const retries = same.reduce((sum, { count }) => sum + count, 0);
+  const isAtRecord = reads.at(-1)?.offset === latest.offset;
   // Each rebalance also sends a consumer back to its committed offset.
-  if (retries - start.rejoins < MIN_RETRIES) return undefined;
+  if (retries - start.rejoins < (isFinal && isAtRecord ? MIN_FINAL_RETRIES : MIN_RETRIES)) return undefined;
   const isCertain = start.restarts >= MIN_RESTARTS;
   // Pausing discards prefetched records, so a consumer that pauses for each record fetches its other partitions again.
   const isWorking =
@@ -60,7 +63,7 @@ function retried(
     latest.atMs - start.member.progressMs < 1.5 * Math.max(settleMs, latest.intervalMs);
   if (!isCertain && (isWorking || RETRY_TOPIC.test(topic))) return undefined;
   // A consumer that has got past the record may be about to commit it.
-  const isRetrying = nowMs - latest.atMs < 2 * latest.intervalMs || reads.at(-1)?.offset === latest.offset;
+  const isRetrying = nowMs - latest.atMs < 2 * latest.intervalMs || isAtRecord;
   return { offset: latest.offset, times: retries + same.length, isCertain: isCertain || (isFinal && isRetrying) };
 }
 
