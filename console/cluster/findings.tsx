@@ -8,7 +8,7 @@ import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 
 /** Matches a CLI command in the broker's advice, up to the end of the sentence or clause. */
-const COMMAND = /((?:samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
+const COMMAND = /((?:npx samsa-kafka|samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
 
 /**
  * Renders one part of a text that was split on `COMMAND`. The parts at odd indexes are commands, and are shown as code.

@@ -235,7 +235,7 @@ export class Site {
     if (this.kind !== 'samsa') return;
     await this.eventually(async () => {
       const advice = (await this.problems()).map((problem) => problem.advice).join(' ');
-      assert.ok(advice.includes(`samsa ${command}`), advice);
+      assert.ok(advice.replaceAll('npx samsa-kafka', 'samsa').includes(`samsa ${command}`), advice);
     });
     await this.run(`${command} --yes`);
   }

@@ -4,6 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
 import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
 import { fromBrokers, readReport } from '../../../../client/samsa/reports.ts';
+import { withRunnableCommands } from '../../../../common/collections/advice.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
 import { clusterHistory, cluster as clusterSchema, mirrorList, throttledList } from '../../open-api/cluster.ts';
@@ -35,7 +36,10 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
         address: endpoint && hostAndPort(endpoint.host, endpoint.port),
         logDirs: logDirs.map(logDirOf),
       }));
-      return { ...health, nodes };
+      const findings = health.findings.map((each) =>
+        each.advice ? { ...each, advice: withRunnableCommands(each.advice, { env: process.env }) } : each,
+      );
+      return { ...health, nodes, findings };
     },
   );
 
