@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { restore } from '../../src/admin/backup/restore.ts';
 import { MirrorPartitionWriter } from '../../src/admin/mirror/partition-writer.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -105,6 +105,17 @@ test('a restore keeps an empty topic that has a delayed message', async () => {
   expect(await run('restore', '--from', directory)).toMatchObject(failure(/never overwrites/));
 });
 
+test('a restore keeps a topic whose only record is acknowledged, but not yet replicated', async () => {
+  const directory = await backupOfOrders();
+  await using cluster = await startCluster({
+    init: { topics: [{ name: 'orders', replicationFactor: 3, configs: { 'min.insync.replicas': 3 } }] },
+  });
+  await cluster.stop(3);
+  await cluster.produce('orders', [{ value: 'first' }], { acks: 1 });
+  const result = await cli(0, ['restore', '--from', directory, '-b', cluster.brokers[0]!.address]);
+  expect(result).toMatchObject(failure(/never overwrites/));
+});
+
 test('a restore keeps a topic that gets its first record while the backup is being verified', async () => {
   const [directory, { broker, cluster, read }] = [await backupOfOrders(), await startNode({ topics: { orders: 1 } })];
   const store = new DirectoryStore(new NodeFileSystem(), directory, directory);
@@ -118,6 +129,17 @@ test('a restore keeps a topic that gets its first record while the backup is bei
   await produced;
   await broker.produce('orders', [{ value: 'second' }]);
   expect(await read('orders')).toEqual(['0:0:first', '0:1:second']);
+});
+
+test("the console's advice on a cluster has commands for those who ran npx", async () => {
+  vi.stubEnv('npm_command', 'exec');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await using cluster = await startCluster({
+    configs: { 'http.listeners': 'http://127.0.0.1:0' },
+    init: { topics: [{ name: 'orders', replicationFactor: 1 }] },
+  });
+  const { findings } = (await callOn(cluster.brokers[0]!.httpUrl, 'GET', '/cluster')).body;
+  expect(JSON.stringify(findings)).toContain('npx samsa-kafka topic alter');
 });
 
 test('a healthy queue worker has no errors in samsa clients', async () => {

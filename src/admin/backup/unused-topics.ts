@@ -6,6 +6,7 @@ import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { alterConfigs, topicConfigs } from '../../client/resources/configs.ts';
+import { leadersBytes } from '../../client/resources/log-dirs.ts';
 import { deleteTopics } from '../../client/resources/topics.ts';
 import { scheduledCount } from '../../client/samsa/scheduling.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
@@ -26,7 +27,9 @@ async function isEmpty(cluster: Cluster, { name, partitions }: TopicMetadata): P
   const all = partitions.map(({ partitionIndex }) => ({ topic: name!, partition: partitionIndex }));
   if ((await scheduledCount(cluster, [name!])) > 0) return false;
   const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
-  return all.every((each) => ends.get(partitionName(each)) === 0);
+  // With acks=1, acknowledged records can lie beyond the high watermark.
+  const sizes = await leadersBytes(cluster, all);
+  return all.map(partitionName).every((each) => ends.get(each) === 0 && sizes.get(each) === 0);
 }
 
 /** Blocks writes before it checks the topic again, so that no record is acknowledged and then deleted. */
