@@ -171,5 +171,11 @@ describe.concurrent('a service', () => {
     assertPasses(await judge(relay, 'fixed', { LEASE_SECONDS: '20' }));
   });
 
+  fullTest('that is slow to start passes although its rows are inserted at once', async () => {
+    const drive = sql('INSERT INTO outbox VALUES (hex(10$CHAOS_REQUEST), 0)');
+    const config = { ...RELAY, drive, commands: ['sleep 15; python "$SHOP" leasing-relay fixed'] };
+    assertPasses(await judge({ ...relay, config }, 'fixed', { LEASE_SECONDS: '5' }));
+  });
+
   fullTest('that finishes without its leased rows fails', async () => assertFails(await judge(relay, 'buggy'), 'lost'));
 });

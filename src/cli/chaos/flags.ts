@@ -26,7 +26,7 @@ export function addChaosOptions(command: Command): Command {
     .option('--check <command>', 'must exit with 0 at the end of each run')
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
     .option('--ignore <field>', 'do not compare key, value, headers, or a part such as value.at or state.3', field)
-    .option('--exactly-once', 'fail on duplicate records too')
+    .option('--exactly-once', 'fail on duplicate records and repeated rows too')
     .option('--strict', 'fail on warnings too')
     .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
     .optionsGroup('Runs:')

@@ -1,6 +1,5 @@
 /** Runs the application with one fault, supervises its recovery, and collects the evidence. */
 import { sleep } from '../../common/async/sleep.ts';
-import { roughly } from '../../common/config/units.ts';
 import { INJECT, NOT_REACHED } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { hasDatabase, type Setup, UntestableError } from './options.ts';
@@ -81,9 +80,9 @@ class Recovery {
     const isUnfinished = !(await this.#restartUntilFinished());
     const { evidence, stateFailure, checkLog, waitMs } = this.#final ?? (await this.#observe());
     if (stateFailure !== undefined && !isUnfinished) {
-      throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.app.log);
+      throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.log);
     }
-    const result = { log: this.#log ?? run.app.log, checkLog, waitedMs: run.stalledMs };
+    const result = { log: this.#log ?? run.log, checkLog, waitedMs: run.stalledMs };
     // Some applications flush only when they shut down.
     if (waitMs > 0 && !isUnfinished) await run.stop();
     const outputs = new Map([...evidence.outputs, ...(await readTopics(run))]);
@@ -98,10 +97,7 @@ class Recovery {
       const ending = await this.#letWork();
       // Slowness is not proof of a bug.
       if (ending === 'busy' && !this.#hasBadRecord) {
-        throw new UntestableError(
-          'the application was still busy when it ran out of time; raise --timeout',
-          run.app.log,
-        );
+        throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.log);
       }
       if (ending === 'done' || (ending === 'exited' && (await this.#hasCompleted()))) return true;
       const isStalled = ending === 'stalled' || ending === 'busy';
@@ -114,7 +110,7 @@ class Recovery {
         (this.#hasBadRecord ? isStalled || backoff > 0 : isStalled && this.#stall !== undefined);
       if (isStalled || givesUp) {
         this.#stall ??= isStalled ? event : `${event} again after ${restarts} restarts`;
-        this.#log ??= run.app.log;
+        this.#log ??= run.log;
       } else if (!run.notes.includes(event)) run.notes.push(event);
       if (givesUp) return false;
       await sleep(clock, backoff * timeoutMs, signal);
@@ -128,7 +124,7 @@ class Recovery {
     if (ending === 'unhealthy') return 'its liveness probe failed';
     const { current } = run.requests;
     const left = current === undefined ? await run.backlog() : `request ${current} keeps failing`;
-    const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${roughly(run.stalledMs, 'ms')}`;
+    const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${Math.round(run.stalledMs / 1000)} s`;
     return `the application ${what} (${left ?? 'it does not fetch'})`;
   }
 

@@ -239,6 +239,12 @@ test.each<[string, string[], ChaosFlags, RegExp]>([
     {},
     /exited with code 3 without any fault.*no config/s,
   ],
+  [
+    'logs its error long before it exits',
+    script('console.log("error: no config", "\\nbye".repeat(50)); process.exitCode = 3'),
+    {},
+    /no config.*bye/s,
+  ],
   ['never connects', script('0'), {}, /did not connect to 127\.0\.0\.1:\d+.*--port/],
   ['connects elsewhere', script('console.log("localhost:9092 is down")'), {}, /\nport: 9092\n/],
   [

@@ -17,8 +17,12 @@ const withoutAda = [...orders, ...invoices.slice(1)];
 const rows = rowsOf('ada|tea\nbob|jam');
 const billing = [expecting(invoices)];
 const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
-const crashAt = (committed: number) => ({
-  crash: { fetched: new Map([['orders-0', 2]]), committed: new Map([['orders-0', committed]]) },
+const crashAt = (committed: number, resumed = committed) => ({
+  crash: {
+    fetched: new Map([['orders-0', 2]]),
+    committed: new Map([['orders-0', committed]]),
+    resumed: new Map([['orders-0', resumed]]),
+  },
 });
 
 /** Judges a run that has left `items` in its topics and its state. */
@@ -96,8 +100,9 @@ test('no output overrules another', () => {
   expect(verdict(billing, deadLettered, { isCheckPassed: false })).toMatchObject(failed('check-failed'));
 });
 
-test('a repeated row fails, and a duplicate record only with --exactly-once', () => {
-  expect(verdict([expecting(rows)], [...rows, ...rows])).toMatchObject(failed('repeated'));
+test('a repeated row is a warning, a duplicate record is accepted, and both fail with --exactly-once', () => {
+  expect(verdict([expecting(rows)], [...rows, ...rows])).toMatchObject(warned('repeated'));
+  expect(verdict([expecting(rows)], [...rows, ...rows], {}, { exactlyOnce: true })).toMatchObject(failed('repeated'));
   expect(verdict(billing, [...invoices, ...invoices], {}, { strict: true })).toMatchObject(PASSED);
   expect(verdict(billing, [...invoices, ...invoices], {}, { exactlyOnce: true })).toMatchObject(failed('duplicated'));
 });
@@ -175,7 +180,7 @@ describe('a request', () => {
 
   test('may have its effect twice only if it was sent twice', () => {
     expect(verdict([numbered(rows)], [rows[0]!, ...rows], first(true, 2))).toMatchObject(PASSED);
-    expect(verdict([numbered(rows)], [rows[0]!, ...rows], first(true))).toMatchObject(failed('repeated'));
+    expect(verdict([numbered(rows)], [rows[0]!, ...rows], first(true))).toMatchObject(warned('repeated'));
   });
 
   test('that failed between its two writes is a warning', () => {
@@ -192,6 +197,7 @@ describe('a request', () => {
 test.each<[string, Partial<Evidence>, RegExp]>([
   ['a commit of that record', crashAt(1), /^Offsets are committed before/],
   ['no commit', crashAt(0), /^A dual write/],
+  ['no commit and no redelivery', crashAt(0, 2), /latest offset/],
   ['a failed send', having('write-refused'), /^A failed send is ignored/],
   ['a fetch beyond it', { ...crashAt(0), ...having('skipped-input') }, /latest offset/],
   ['nothing unusual', {}, /do not show the cause/],

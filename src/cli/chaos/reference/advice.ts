@@ -46,11 +46,11 @@ export function watchStart(run: Run): () => void {
   const { history, requests, input, setup } = run;
   let [sign, sinceMs, checkedMs] = ['', 0, 0];
   const signOfTrouble = (): string => {
-    if (REJECTIONS.includes(requests.failure?.exit)) return 'rejects requests';
+    if (requests.current !== undefined && REJECTIONS.includes(requests.failure?.exit)) return 'rejects requests';
     if (!history.hasConnected && otherAddress(run) !== undefined) return 'connects elsewhere';
     if (input.isVisible || history.hasRecords) return '';
     // While it still logs, it may be starting.
-    return history.hasConnected || ports(run).listening.length > 0 ? `waits for input ${run.app.log}` : '';
+    return history.hasConnected || ports(run).listening.length > 0 ? `waits for input ${run.log}` : '';
   };
   return () => {
     const nowMs = setup.clock.monotonic();
@@ -66,7 +66,7 @@ export function watchStart(run: Run): () => void {
 
 /** The error for a run without faults that did not get through its input. */
 export function notWorking(run: Run, ending: Ending, isRepeated = false): UntestableError {
-  return new UntestableError(whyNotWorking(run, ending, isRepeated), run.app.log);
+  return new UntestableError(whyNotWorking(run, ending, isRepeated), run.log);
 }
 
 function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
@@ -125,10 +125,7 @@ export function noOutput(run: Run, isRepeated: boolean): UntestableError {
   const advice = isRepeated
     ? RESET_ADVICE
     : `${CRASH_ADVICE} ${run.setup.flags.state ? '--state printed no rows.' : lines}`;
-  return new UntestableError(
-    `the application wrote no records, so there is nothing to compare. ${advice}`,
-    run.app.log,
-  );
+  return new UntestableError(`the application wrote no records, so there is nothing to compare. ${advice}`, run.log);
 }
 
 function ports({ app }: Run): ReturnType<typeof portsOf> {

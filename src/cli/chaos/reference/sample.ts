@@ -118,13 +118,13 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   const backlog = groups.length > 0 ? await run.backlog() : undefined;
   if (backlog !== undefined) {
     const advice = `It must commit the offset after the last record. ${CRASH_ADVICE} If it is just slow, raise --settle.`;
-    throw new UntestableError(`the application stopped making progress: ${backlog}. ${advice}`, run.app.log);
+    throw new UntestableError(`the application stopped making progress: ${backlog}. ${advice}`, run.log);
   }
   const written = [...history.writtenTopics];
   const { output: topics = written.filter((topic) => !isOfStreams(topic, history)), check } = setup.flags;
   const unwritten = topics.find((topic) => !written.includes(topic));
   if (unwritten !== undefined) {
-    throw new UntestableError(`the application wrote nothing to --output ${unwritten}`, run.app.log);
+    throw new UntestableError(`the application wrote nothing to --output ${unwritten}`, run.log);
   }
   if (topics.length === 0 && check === undefined && !reading.outputs.get(STATE)?.length) throw nothingToCompare;
   if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog')))
@@ -152,7 +152,7 @@ async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated
   for (const [flag, result] of Object.entries(results)) {
     if (result === undefined || result.exit === 0) continue;
     const advice = isRepeated ? RESET_ADVICE : 'Correct it, or raise --settle if the application had not finished.';
-    throw new UntestableError(`${failureOf(flag, result, ' after a run without faults.')}\n${advice}`, run.app.log);
+    throw new UntestableError(`${failureOf(flag, result, ' after a run without faults.')}\n${advice}`, run.log);
   }
   const unused = proxy.find((_, index) => run.network.dependencies[index]!.accepted === 0);
   if (unused !== undefined) {

@@ -34,20 +34,17 @@ export function failureLines(run: RunResult): string[] {
     ...(items.length > MAX_ITEMS ? [`and ${items.length - MAX_ITEMS} more`] : []),
   ];
   const [reordering] = run.reorderings;
-  const evidence = [
-    ...section('Missing:', listed(run.missing, run.unexpected)),
+  return [
+    ...section('Missing:', run.problem === 'bad-record' ? [] : listed(run.missing, run.unexpected)),
     ...section('Unexpected:', listed(run.unexpected, run.missing)),
     ...section('Repeated:', listed(run.duplicates)),
     ...section('Expected order:', listed(reordering?.expected ?? [])),
     ...section('Actual order:', listed(reordering?.actual ?? [])),
     ...section('The check printed:', run.checkLog),
-    ...section('The application printed:', run.log),
-    ...section('What happened:', run.timeline),
-  ];
-  return [
-    ...(run.status === 'failed' ? evidence : []),
+    ...section('The application printed:', run.status === 'failed' ? run.log : []),
+    ...section('What happened:', run.status === 'failed' ? run.timeline : []),
     ...section('Likely mistake:', (run.likelyMistake ?? '').split(/(?<=\.) (?=[A-Z])/)),
-    ...section(run.status === 'failed' ? 'Replay:' : 'Replay, with --strict for details:', [run.replay]),
+    ...section('Replay:', [run.replay]),
   ];
 }
 
@@ -56,11 +53,15 @@ export function conclusion({ status, properties, notTested, runs }: Report): str
     properties.flatMap(({ property, status, summary }) => (status === wanted ? `${property} (${summary})` : []));
   const skipped = countOf(runs, 'skipped');
   const made = count(runs.length - skipped, 'run');
-  const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated');
+  const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
+  const deadLettering = runs.filter(({ deadLettered }) => deadLettered.length > 0).length;
   const verdicts = {
     passed: [
       `${made} passed${skipped === 0 ? '' : `, ${skipped} skipped`}.`,
-      ...(hasDuplicates ? ['If duplicate records are a bug, add --exactly-once.'] : []),
+      ...(deadLettering > 0
+        ? [`${deadLettering} left good records in a dead-letter topic, from which someone must replay them.`]
+        : []),
+      ...(hasDuplicates ? ['If duplicates are a bug, add --exactly-once.'] : []),
       ...(countOf(runs, 'warning') > 0 ? ['To fail on warnings, add --strict.'] : []),
     ],
     failed: [`${countOf(runs, 'failed')} of ${made} failed.`],

@@ -1,8 +1,7 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { roughly } from '../../../common/config/units.ts';
 import { type ChaosFlags, hasDatabase, type Problem } from '../options.ts';
 import type { Difference, Expected, Reordering } from '../outputs/compare.ts';
-import { countItems } from '../outputs/item.ts';
+import { countItems, type Item } from '../outputs/item.ts';
 import type { Entry } from '../run/history.ts';
 import { shellLine } from '../run/process-tree.ts';
 import type { Outcome } from '../trial.ts';
@@ -30,6 +29,7 @@ export interface RunResult extends Difference {
   readonly summary: string;
   readonly properties: readonly Judgement[];
   readonly reorderings: readonly Reordering[];
+  readonly deadLettered: readonly Item[];
   readonly notes: readonly string[];
   /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty without a problem. */
   readonly timeline: readonly string[];
@@ -54,7 +54,7 @@ export function resultOf(
   const missing = accounts.flatMap((account) => account.missing);
   const deadLettered = accounts.flatMap((account) => account.deadLettered);
   const doubts = new Set(accounts.flatMap(({ doubt }) => doubt ?? []));
-  const waited = roughly(outcome.waitedMs, 'ms');
+  const waited = `${Math.round(outcome.waitedMs / 1000)} s`;
   let status: RunResult['status'] = 'passed';
   if (failures.length > 0) status = 'failed';
   else if (evidence?.mayStillSend && missing.length > 0) status = 'pending';
@@ -76,6 +76,7 @@ export function resultOf(
     unexpected: accounts.flatMap((account) => account.unexpected),
     duplicates: accounts.flatMap((account) => account.duplicates),
     reorderings: accounts.flatMap((account) => account.reorderings),
+    deadLettered,
     notes: [
       ...outcome.notes,
       ...doubts,

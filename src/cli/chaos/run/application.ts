@@ -1,5 +1,9 @@
 /** One instance of the application. If it consists of several services, they start, fail and restart together. */
-import type { ProcessTree, Signal } from './process-tree.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { logLines, type ProcessTree, type Signal } from './process-tree.ts';
+
+const MAX_ERROR_LINES = 8;
+const LAST_LINES = 5;
 
 export class Application {
   readonly services: readonly ProcessTree[];
@@ -30,6 +34,30 @@ export class Application {
 
   async kill(graceMs = 0): Promise<void> {
     await Promise.all(this.services.map((service) => service.kill(graceMs)));
+  }
+}
+
+/** Keeps the first errors that any instance logs, because a restart or a long wait pushes them out of the last lines. */
+export class ErrorLog {
+  /** By their text without numbers, so that a retry loop takes only one. */
+  readonly #lines = new Map<string, string>();
+
+  add(text: string): void {
+    for (const line of logLines(text)) {
+      if (this.#lines.size === MAX_ERROR_LINES) return;
+      const isError = /error|exception|fail|fatal|panic|refused/i.test(line);
+      if (isError) getOrInsert(this.#lines, line.replace(/\d+/g, ''), () => line);
+    }
+  }
+
+  clear(): void {
+    this.#lines.clear();
+  }
+
+  followedBy({ log }: Application): string[] {
+    const [errors, last] = [[...this.#lines.values()], log.slice(-LAST_LINES)];
+    if (errors.every((line) => log.includes(line))) return log;
+    return [...errors.filter((line) => !last.includes(line)), '…', ...last];
   }
 }
 

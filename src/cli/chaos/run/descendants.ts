@@ -33,6 +33,7 @@ export class Descendants {
 
   /** The groups that have a living member, youngest first. Undefined if the processes cannot be listed. */
   groups(hasRootExited: boolean): number[] | undefined {
+    if (!this.ownsRootId && this.#known.size === 0) return [];
     const all = listProcesses();
     if (all === undefined) return undefined;
     if (hasRootExited && all.some(({ pid }) => pid === this.#root)) this.ownsRootId = false;

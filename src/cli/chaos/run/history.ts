@@ -55,6 +55,8 @@ export interface Crash {
   readonly fetched: ReadonlyMap<string, number>;
   /** The highest offset of any group. */
   readonly committed: ReadonlyMap<string, number>;
+  /** The lowest offset that its successors have fetched. */
+  readonly resumed: Map<string, number>;
 }
 
 export interface GroupPartition extends TopicPartition {
@@ -145,7 +147,7 @@ export class History {
   }
 
   recordCrash(): void {
-    this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed) };
+    this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed), resumed: new Map() };
   }
 
   record(entry: Entry): void {
@@ -196,6 +198,8 @@ export class History {
       const [name, start] = [partitionName(each), each.offset ?? 0];
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
       this.readTopics.add(each.topic);
+      const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;
+      resumed?.set(name, Math.min(start, resumed.get(name) ?? start));
       raise(this.#fetched, name, each.endOffset ?? start);
       if (isLatest && raise(this.positions, name, each.endOffset ?? start)) this.progress++;
     }

@@ -1,6 +1,7 @@
 /** A child process and its descendants. Samsa itself never signals anything else. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { stripVTControlCharacters } from 'node:util';
 import { sleep, waitAtMost } from '../../../common/async/sleep.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
@@ -10,7 +11,8 @@ const IS_WINDOWS = process.platform === 'win32';
 /** Whether a process can be asked to stop, or be paused. Windows can only kill it. */
 export const HAS_SIGNALS = !IS_WINDOWS;
 
-const LOG_CHARACTERS = 8000;
+const LOG_CHARACTERS = 64_000;
+const STACK_FRAME = /^\s+at /;
 const LOG_LINES = 15;
 /** How long a killed tree may take to end. Only a daemon or another user's process takes longer. */
 const DYING_MS = 10_000;
@@ -100,10 +102,7 @@ export class ProcessTree {
 
   /** The last lines of standard output and standard error. */
   get log(): string[] {
-    return this.#log
-      .split(/\r?\n/)
-      .filter((line) => line !== '')
-      .slice(-LOG_LINES);
+    return logLines(this.#log).slice(-LOG_LINES);
   }
 
   /** Does nothing once the tree has ended, because its ID may then be reused. On Windows, every signal kills. */
@@ -177,6 +176,13 @@ export class ProcessTree {
   #groups(): number[] | undefined {
     return IS_WINDOWS ? undefined : this.#descendants.groups(this.#hasRootExited);
   }
+}
+
+/** Splits a program's output into lines, without colours and stack frames. */
+export function logLines(text: string): string[] {
+  return stripVTControlCharacters(text)
+    .split(/\r?\n/)
+    .filter((line) => line !== '' && !STACK_FRAME.test(line));
 }
 
 /** Returns whether the group exists. Signal 0 only checks that. */

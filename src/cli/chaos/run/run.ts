@@ -6,10 +6,10 @@ import type { InitState } from '../../../services/init/init-state.ts';
 import { Input, type Wave } from '../input/input.ts';
 import { Requests } from '../input/requests.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
-import { Application, endOf } from './application.ts';
+import { Application, ErrorLog, endOf } from './application.ts';
 import { type GroupPartition, History, type OpenTransaction, type Trait } from './history.ts';
 import { Network } from './network.ts';
-import { ProcessTree } from './process-tree.ts';
+import { type Host, ProcessTree } from './process-tree.ts';
 import { route, type TestBroker, tolerate } from './test-broker.ts';
 
 const POLL_MS = 100;
@@ -62,6 +62,7 @@ export class Run {
   commitsAtRelease = 0;
   readonly #expected: Expectation;
   readonly #trees: ProcessTree[] = [];
+  readonly #errors = new ErrorLog();
   #app: Application | undefined;
   #state: string | undefined;
   #sequence = 0;
@@ -137,15 +138,23 @@ export class Run {
     return this.#app!;
   }
 
+  get log(): string[] {
+    return this.#errors.followedBy(this.app);
+  }
+
   /** @param instance 2 for an instance that runs next to the first, and may need another port or directory */
   async start(instance: 1 | 2 = 1): Promise<void> {
     const { commands, flags, clock } = this.setup;
     while (this.input.isUpfront && this.input.hasMore) await this.input.release();
     await this.refresh();
     this.history.expectInstance();
+    const onOutput = (text: string): void => {
+      this.#errors.add(text);
+      this.setup.onOutput(text);
+    };
+    const host = { onOutput, signalCommand: flags.signal };
     const services = [];
-    for (const each of commands)
-      services.push(await this.#spawn(each, { CHAOS_INSTANCE: `${instance}` }, flags.signal));
+    for (const each of commands) services.push(await this.#spawn(each, { CHAOS_INSTANCE: `${instance}` }, host));
     this.#app = new Application(services, clock.monotonic());
     this.#restartTimers();
   }
@@ -167,10 +176,15 @@ export class Run {
     if (!(await reaches(() => this.isReady))) return false;
     this.#isWarmingUp = true;
     this.input.sendFirstRequest();
-    if (this.input.isDriven && !(await reaches(() => this.requests.current === undefined))) return false;
+    // A request that goes to the database, as for an outbox relay, succeeds before the application is up.
+    const { history } = this;
+    const isUp = (): boolean =>
+      history.hasStarted || this.stalledMs >= (history.hasConnected ? this.idleMs : this.timeoutMs);
+    if (this.input.isDriven && !(await reaches(() => this.requests.current === undefined && isUp()))) return false;
     this.#isWarmingUp = false;
     this.app.startupMs = this.#progressMs - this.app.startedMs;
     this.longestSilenceMs = 0;
+    this.#errors.clear();
     return true;
   }
 
@@ -236,9 +250,9 @@ export class Run {
     return tree;
   }
 
-  async #spawn(command: CommandLine, own: NodeJS.ProcessEnv, signalCommand?: string): Promise<ProcessTree> {
+  async #spawn(command: CommandLine, own: NodeJS.ProcessEnv, host: Partial<Host> = {}): Promise<ProcessTree> {
     const env = { ...this.setup.env, ...this.network.env, CHAOS_INSTANCE: '1', ...own };
-    const tree = await ProcessTree.start(command, { ...this.setup, env, signalCommand });
+    const tree = await ProcessTree.start(command, { ...this.setup, ...host, env });
     this.#trees.push(tree);
     return tree;
   }

@@ -29,7 +29,7 @@ const CAUSES = {
   randomGroup:
     'The application has a new group.id each time that it starts, so it cannot resume from its committed offsets. Use a fixed group.id.',
   latestOffset:
-    'The application starts at the latest offset, so it skips the records that arrive while it is down. Use a group, and commit after processing.',
+    'The application starts at the latest offset, so it skips unfinished records and those that arrive while it is down. Use a group, and commit after processing.',
   repeatedEffect:
     'Records are delivered again after this fault, and processing them twice changes the result. Make the write idempotent, for example with a unique key, or store the offset in the same database transaction.',
   eitherEffect:
@@ -105,14 +105,16 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const isBelow = (offsets: ReadonlyMap<string, number> | undefined, { topic, partition = 0, offset = 0 }: Item) =>
     offset < (offsets?.get(partitionName({ topic, partition })) ?? 0);
   const isCommitted = (origin: Item): boolean => isBelow(crash?.committed, origin);
-  const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isCommitted(origin);
-  const isUncommitted = !isOfRequest && origins.some((each) => each.some(isRedelivered) && !each.some(isCommitted));
+  const isPassedOver = (origin: Item): boolean => isBelow(crash?.resumed, origin);
+  const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isPassedOver(origin);
+  const uncommitted = isOfRequest ? [] : origins.filter((each) => !each.some(isCommitted)).flat();
+  const isSkipped = traits.has('skipped-input') || (uncommitted.some(isPassedOver) && !traits.has('transactions'));
   const hasOnlyRows = accounts.some(({ expected }) => expected.topic === STATE) && !missing.some(isRow);
 
-  if (traits.has('skipped-input')) return traits.has('random-group') ? 'randomGroup' : 'latestOffset';
+  if (isSkipped) return traits.has('random-group') ? 'randomGroup' : 'latestOffset';
   if (traits.has('no-acks') && (hasFailedWrite(evidence) || traits.has('write-dropped'))) return 'noAcks';
   if (traits.has('bad-record')) return 'droppedBatch';
-  if (isUncommitted) return 'skippedAsDone';
+  if (uncommitted.some(isRedelivered)) return 'skippedAsDone';
   if (isOfRequest && hasOnlyRows) return 'dualWrite';
   if (crash === undefined) {
     if (traits.has('dependency-down')) return 'swallowedDependencyError';
@@ -148,5 +150,5 @@ function hasFailedWrite({ traits }: Evidence): boolean {
 }
 
 function hasRedelivery({ crash }: Evidence): boolean {
-  return [...(crash?.fetched ?? [])].some(([name, offset]) => offset > (crash?.committed.get(name) ?? 0));
+  return [...(crash?.fetched ?? [])].some(([name, offset]) => offset > (crash?.resumed.get(name) ?? offset));
 }

@@ -122,7 +122,7 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
 };
 
 /** These can be a deliberate policy. */
-const WARNINGS: readonly Problem[] = ['reordered', 'partial', 'bad-record'];
+const WARNINGS: readonly Problem[] = ['repeated', 'reordered', 'partial', 'bad-record'];
 
 /** What a checker found, after the team's policy has been applied. */
 export interface Judgement {
@@ -137,7 +137,8 @@ export function judge(accounts: readonly Account[], evidence: Evidence, flags: C
   const { accept = [], exactlyOnce = false, strict = false } = flags;
   const severityOf = ({ problem }: Violation): Judgement['status'] => {
     if (accept.includes(problem) || accept.includes(`${problem}:${fault}`)) return 'accepted';
-    if (problem === 'duplicated' && !exactlyOnce) return 'accepted';
+    if (exactlyOnce && (problem === 'duplicated' || problem === 'repeated')) return 'failed';
+    if (problem === 'duplicated') return 'accepted';
     return WARNINGS.includes(problem) && !strict ? 'warning' : 'failed';
   };
   return Object.entries(CHECKERS).flatMap(([property, checker]) => {
