@@ -1,5 +1,5 @@
 /** Reports incidents in which this broker lost, or nearly lost, acknowledged records (ADR 0085). */
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../common/collections/wording.ts';
@@ -18,11 +18,11 @@ const MAX_NAMED = 10;
 const DELETION_REPORTED_MS = 24 * 60 * 60_000;
 
 /** What to do about each kind of file that shows a loss. */
-const ADVICE: Readonly<Record<string, (example: string) => string>> = {
-  '.log.salvage': (example) =>
-    `Records that are no longer in their log are saved in .log.salvage files. Read them with samsa dump-log --print-data-log ${example}, ` +
+const ADVICE: Readonly<Record<string, (files: readonly string[]) => string>> = {
+  '.log.salvage': (files) =>
+    `Records that are no longer in their log are saved in .log.salvage files. Read them with samsa dump-log --print-data-log ${salvagePaths(files)}, ` +
     'produce the ones you need again, and then run samsa cluster accept-loss, which deletes the files.',
-  [DAMAGED_JOURNAL_FILE]: (example) =>
+  [DAMAGED_JOURNAL_FILE]: ([example]) =>
     'The journal was corrupt after a crash. Check the disk. If the machine lost power, produce the latest records of ' +
     `unreplicated partitions again. Then run samsa cluster accept-loss, which deletes ${example}.`,
 };
@@ -96,7 +96,7 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
   if (files.length === 0) return [];
   const { names, topics } = namesOf(affected);
   const where = affected.length === 0 ? '' : ` of ${count(affected.length, 'partition')}: ${names}`;
-  const advice = kindsOf(files).map(({ name, example }) => ADVICE[name]!(example));
+  const advice = kindsOf(files).map(({ name, paths }) => ADVICE[name]!(paths));
   const text = `broker ${nodeId} may have lost acknowledged records${where}`;
   return [{ status: 'problem', text, advice: advice.join(' '), topics }];
 }
@@ -116,12 +116,20 @@ function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[
   return [{ status: 'warning', text, advice, topics }];
 }
 
-/** The kinds in `ADVICE` that occur among the files, each with one of its files. */
-function kindsOf(files: readonly string[]): { readonly name: string; readonly example: string }[] {
+/** The kinds in `ADVICE` that occur among the files, each with its files. */
+function kindsOf(files: readonly string[]): { readonly name: string; readonly paths: string[] }[] {
   return Object.keys(ADVICE).flatMap((name) => {
-    const example = files.find((path) => basename(path).includes(name));
-    return example === undefined ? [] : [{ name, example }];
+    const paths = files.filter((path) => basename(path).includes(name));
+    return paths.length === 0 ? [] : [{ name, paths }];
   });
+}
+
+/** Shell arguments that cover all the files, because the operator deletes them after reading. */
+function salvagePaths(files: readonly string[]): string {
+  if (files.length === 1) return files[0]!;
+  const patterns = [...new Set(files.map((path) => `${dirname(path)}/*.log.salvage*`))];
+  const others = patterns.length > MAX_NAMED ? ' (and likewise in the other partition directories)' : '';
+  return patterns.slice(0, MAX_NAMED).join(' ') + others;
 }
 
 function namesOf(logs: readonly Log[]): { readonly names: string; readonly topics: string[] } {

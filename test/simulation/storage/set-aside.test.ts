@@ -28,7 +28,9 @@ async function findings(world: TieredCluster) {
 it('intact batches that the only replica has set aside are a problem, also after a restart', async () => {
   const world = await afterPowerFailure(1, flipInFirstBatch);
   const lost = { status: 'problem', text: expect.stringMatching(/may have lost acknowledged records.*orders-0/) };
-  expect(await findings(world)).toMatchObject([lost]);
+  // The corrupt batch and the intact ones are in separate files, and accept-loss deletes both.
+  const advice = expect.stringContaining('--print-data-log /data/orders-0/*.log.salvage*');
+  expect(await findings(world)).toMatchObject([{ ...lost, advice }]);
   world.restart(world.leader());
   await world.run(MINUTE_MS / 2);
   expect(await findings(world)).toMatchObject([lost]);
