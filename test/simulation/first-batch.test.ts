@@ -7,7 +7,7 @@ import { BrokerCluster, SOON_MS } from './broker-cluster.ts';
 import { ORDERS } from './observed-cluster.ts';
 
 /** Broker 1 leads in the end, after an election if another broker is the first replica. */
-async function cluster(brokerIds: number[]) {
+async function cluster(brokerIds: number[], clientSoftwareName = 'librdkafka') {
   const world = new BrokerCluster(1);
   await world.boot([1, 2], [1], { 'min.insync.replicas': '1' });
   const [leader, other] = world.nodes;
@@ -21,6 +21,7 @@ async function cluster(brokerIds: number[]) {
   /** Pipelines batches with these sequence numbers on a new connection, and returns their errors. */
   const send = async (...sequences: number[]) => {
     const link = await connect();
+    await world.finish(link.send(api.apiVersions, { clientSoftwareName, clientSoftwareVersion: '1' }));
     const sent = sequences.map(async (sequence) => {
       const topicData = [
         { name: 'orders', partitionData: [{ index: 0, records: produced(7, sequence, [`v${sequence}`]) }] },
@@ -46,6 +47,11 @@ it('a new leader rejects the batches that have overtaken the first one', async (
 it('an expired producer continues after one retry, even on a new connection', async () => {
   const { send } = await cluster([2, 1]);
   expect([await send(5), await send(5, 6)]).toEqual([['NOT_ENOUGH_REPLICAS'], ['NONE', 'NONE']]);
+});
+
+it('other libraries are not asked to retry, because KafkaJS would then lose records', async () => {
+  const { send } = await cluster([2, 1], 'unknown');
+  expect(await send(5)).toEqual(['NONE']);
 });
 
 it('the first leader of a re-created topic accepts any sequence number', async () => {

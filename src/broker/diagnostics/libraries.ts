@@ -1,6 +1,7 @@
 /** Recognizes client libraries, and holds what each one calls the settings that findings recommend. */
 
 import type { LibraryFamily } from '../../../protocol/samsa/diagnostics.ts';
+import { LIBRDKAFKA } from '../handlers/request-context.ts';
 
 export type Family = LibraryFamily;
 
@@ -16,7 +17,7 @@ export interface Sender {
 
 const FAMILIES: readonly (readonly [softwareName: RegExp, family: Family])[] = [
   [/^apache-kafka-java$/, 'java'],
-  [/rdkafka|^confluent-kafka/, 'librdkafka'],
+  [LIBRDKAFKA, 'librdkafka'],
   [/^(kafka-python|aiokafka)/, 'python'],
   [/^sarama$/, 'sarama'],
   [/^samsa$/, 'samsa'],

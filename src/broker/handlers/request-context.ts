@@ -16,6 +16,9 @@ export interface ClientSession {
   readonly sasl: SaslSession | null;
 }
 
+/** Matches the software names of librdkafka and its wrappers. */
+export const LIBRDKAFKA = /rdkafka|^confluent-kafka/;
+
 /** The client that sent a request, and the state of its connection. */
 export interface RequestContext {
   readonly apiVersion: number;

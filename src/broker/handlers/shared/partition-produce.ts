@@ -192,8 +192,9 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
 
   checkOrder(): void {
     if (this.#attempt === undefined) return;
-    checkRetryOrder(this.produce.context.session, this, this.#attempt);
-    if (!this.produce.sender.isBroker) checkFirstBatch(this.#partition!, this.#attempt);
+    const { session } = this.produce.context;
+    checkRetryOrder(session, this, this.#attempt);
+    checkFirstBatch(session, this.#partition!, this.#attempt);
   }
 
   appended(info: AppendInfo): void {

@@ -14,7 +14,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { IntegerSet, textKey } from '../../../common/collections/safe-keys.ts';
 import type { Leader } from '../../replication/leader.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { ClientSession } from '../request-context.ts';
+import { type ClientSession, LIBRDKAFKA } from '../request-context.ts';
 
 const SEQUENCE_COUNT = 2 ** 31;
 /** How many rejected batches a connection remembers per partition. A producer has at most five in flight. */
@@ -93,9 +93,15 @@ export function checkRetryOrder(session: ClientSession, target: Target, batch: A
  * rejected its first batch (ADR 0223). The retry is accepted in any case, since the producer may simply have expired.
  * @throws NOT_ENOUGH_REPLICAS
  */
-export function checkFirstBatch(partition: Partition, { producerId, baseSequence }: Attempt): void {
+export function checkFirstBatch(
+  session: ClientSession,
+  partition: Partition,
+  { producerId, baseSequence }: Attempt,
+): void {
   if (baseSequence === 0 || partition.leaderEpoch === 0) return;
   if (partition.log.producers.has(producerId)) return;
+  // Only librdkafka needs this, and a retry can make KafkaJS lose records.
+  if (!LIBRDKAFKA.test(session.softwareName)) return;
   const rejected: IntegerSet = unknownByLeader.get(partition.leader) ?? new IntegerSet();
   if (rejected.has(producerId) || rejected.size >= UNKNOWN_PRODUCERS_KEPT) return;
   rejected.add(producerId);
