@@ -165,7 +165,7 @@ test.each([
   assert.ok(p99.besideBroker[producer] < STALL_MS);
 });
 
-step("deleting a topic deletes its remote objects, and the broker's log contains no credentials", async () => {
+test("deleting a topic deletes its remote objects, and the broker's log contains no credentials", async () => {
   const configs = [{ name: 'samsa.remote.storage.delete.grace.ms', configOperation: 0, value: '0' }];
   await raw.request('IncrementalAlterConfigs', 1, { resources: [{ resourceType: 4, resourceName: '', configs }] });
   await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
