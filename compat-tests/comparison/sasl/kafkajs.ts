@@ -19,7 +19,8 @@ export function kafkajsScenarios(addresses: Addresses) {
       clientId: 'sasl-kafkajs',
       brokers: [addresses.SASL],
       logLevel: logLevel.NOTHING,
-      sasl,
+      // kafkajs caches the credentials in this object, so each client needs its own.
+      sasl: { ...sasl },
       retry: { retries: 0 },
       ...more,
     });

@@ -42,9 +42,7 @@ def refused(mechanism, user):
     compat.until("a refusal", lambda: producer.poll(0.05) is not None and KafkaError._AUTHENTICATION in errors)
 
 
-scenarios = {}
 for login in logins:
     mechanism, user, password = login.split(":")
-    scenarios[f"librdkafka: {mechanism}"] = lambda all=(mechanism, user, password): there_and_back(*all)
-    scenarios[f"librdkafka: {mechanism} with a wrong password"] = lambda all=(mechanism, user): refused(*all)
-compat.run(scenarios)
+    there_and_back(mechanism, user, password)
+    refused(mechanism, user)

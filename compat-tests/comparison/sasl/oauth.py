@@ -30,4 +30,5 @@ def is_refused():
     compat.until("a refusal", lambda: producer.poll(0.05) is not None and KafkaError._AUTHENTICATION in errors)
 
 
-compat.run({"writes": writes, "is refused": is_refused})
+writes()
+is_refused()
