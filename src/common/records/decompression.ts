@@ -13,10 +13,15 @@ import type { Executor, Job, Requester } from '../platform/workers/executor.ts';
 export const LOOP_BYTES = 256 * 1024;
 /** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
-/** The limit for work that several threads may do at once. Anything above it is a large job. */
+/** The limit for work on a small batch that several threads may do at once. Anything above it is a large job. */
 export const SHARED_THREAD_BYTES = 2 * 1024 ** 2;
 /** A larger stored batch is a large job from the start, because each thread works on a copy of it. */
 export const LARGE_BATCH_BYTES = 8 * 1024 ** 2;
+/**
+ * A larger batch may expand by this factor in a shared thread, up to `LARGE_BATCH_BYTES`. Full batches of JSON do, and
+ * would otherwise be decompressed twice, and one at a time.
+ */
+const ORDINARY_EXPANSION = 16;
 
 /** The error for a batch above `samsa.max.decompressed.batch.bytes`. */
 export function expansionError(what: string, maxBytes: number): KafkaError {
@@ -95,8 +100,10 @@ export async function runElsewhere<Input extends WithRecords, Output>(
 ): Promise<Output> {
   const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
     executor.run(job, { input, maxBytes }, { client, signal, isLarge });
-  const shared = input.records.length > LARGE_BATCH_BYTES ? null : await run(SHARED_THREAD_BYTES, false);
+  const { length } = input.records;
+  const ordinaryBytes = Math.min(length * ORDINARY_EXPANSION, LARGE_BATCH_BYTES, maxBatchBytes);
+  const shared = length > LARGE_BATCH_BYTES ? null : await run(Math.max(SHARED_THREAD_BYTES, ordinaryBytes), false);
   const output = shared ?? (await run(maxBatchBytes, true));
   if (output !== null) return output;
-  throw expansionError(`a batch of ${input.records.length} bytes`, maxBatchBytes);
+  throw expansionError(`a batch of ${length} bytes`, maxBatchBytes);
 }

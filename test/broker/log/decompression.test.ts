@@ -58,6 +58,14 @@ describe('a compressed batch', () => {
     expect(executor.runs).toEqual(runs);
   });
 
+  it('that is full, with an ordinary compression ratio, is decompressed once in a shared thread', async () => {
+    const executor = new WatchedExecutor();
+    const { log } = await openLog({}, { executor });
+    const value = Buffer.concat([randomBytes(800 * KIB)], 4000 * KIB);
+    await append(log, buildBatch([{ timestamp: NOW, key: null, value }], { compression: 'lz4' }));
+    expect(executor.runs).toEqual(['preparation']);
+  });
+
   it('with a high compression ratio is searched by timestamp in a worker', async () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({ checkCompressedRecords: false }, { executor });

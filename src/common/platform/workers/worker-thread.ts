@@ -35,9 +35,10 @@ export class WorkerThread {
     this.kind = kind;
     this.#errors = errors;
     // Do not let the worker inherit the process's command-line flags, which may enable a loader or a debugger.
+    // Only the CPU profiler should cover every thread.
     this.#worker = new Worker(file, {
       name: 'samsa-worker',
-      execArgv: [],
+      execArgv: process.execArgv.filter((flag) => /^--cpu-prof($|-(dir|interval)=)/.test(flag)),
       workerData: { isBackground: kind === 'long' },
       resourceLimits: { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
