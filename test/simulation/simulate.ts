@@ -9,7 +9,7 @@ import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
-import { runCluster, runDurableCluster } from './cluster/run-cluster.ts';
+import { runCluster, runDurableCluster, runFlushingCluster } from './cluster/run-cluster.ts';
 import { plantedCopyBugs, runQueueCopies } from './copies/run-queue-copies.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
@@ -39,6 +39,7 @@ type Simulation = (seed: number) => Promise<unknown>;
 
 const simulations: Readonly<Record<string, Simulation>> = {
   cluster: runCluster,
+  flushes: runFlushingCluster,
   durable: runDurableCluster,
   'power-cuts': runPowerCuts,
   'crash-points': runCrashPoints,

@@ -381,3 +381,8 @@ async function readAll(
   await world.settled('all partitions can be read to their ends', read(), CALM_MS);
   return reads;
 }
+
+/** A history is too short for a background flush at the default interval. */
+export function runFlushingCluster(seed: number): Promise<ClusterRun> {
+  return runCluster(seed, TROUBLE_MS, { settings: { ...SETTINGS, 'log.flush.offset.checkpoint.interval.ms': '300' } });
+}
