@@ -1,6 +1,6 @@
 /** The longest time that any partition takes no writes when a node of three fails or is stopped. */
 
-import { compileJava, startJavaService } from '../../compat-tests/harness/java/jvm.ts';
+import { startWriter } from '../../compat-tests/cluster/writer.ts';
 import { startCluster } from '../support/brokers.ts';
 import type { ColdScenario } from '../support/scenarios.ts';
 import { sleep } from '../support/sleep.ts';
@@ -13,7 +13,7 @@ export default {
   isCold: true,
   async run(name, { seconds }, where) {
     const cluster = await startCluster(name, where, SIZE);
-    const writer = startJavaService(compileJava('cluster', ['Writer']), 'Writer', [], [cluster.address]);
+    const writer = startWriter(cluster.address);
     const pauseAfter = async (action: 'kill' | 'stop', isController: boolean) => {
       await Promise.all(cluster.nodes.filter(({ isRunning }) => !isRunning).map((node) => node.start()));
       await writer.ask(`settle ${SIZE}`);
