@@ -12,6 +12,10 @@ export const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
  * @param {NodeJS.ProcessEnv} env additional environment variables
  */
 export function runVitest(args, env) {
+  // Ctrl-C also reaches vitest. Defer it here until the temporary directories are removed. The listener needs one more
+  // iteration of the event loop.
+  process.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
+  setTimeout(() => setImmediate(() => {}));
   const folder = mkdtempSync(join(tmpdir(), 'samsa-counts-'));
   const file = join(folder, 'counts.json');
   const reporter = `--reporter=${join(root, 'scripts', 'counts-reporter.mjs')}`;

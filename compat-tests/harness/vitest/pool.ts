@@ -23,12 +23,12 @@ export function pool({ isSandboxed }: { isSandboxed: boolean }): PoolRunnerIniti
   return { name: 'suites', createPoolWorker: (options) => worker(isSandboxed ? SANDBOX : [], options) };
 }
 
-function worker(prefix: string[], { distPath, execArgv, env }: PoolOptions): PoolWorker {
+function worker(prefix: string[], { distPath, execArgv, env, project }: PoolOptions): PoolWorker {
   let child: ChildProcess;
   let exited: Promise<unknown>;
+  let isStopping = false;
   return {
     name: 'suites',
-    cacheFs: true,
     on: (event, listener) => child.on(event, listener),
     off: (event, listener) => child.off(event, listener),
     send: (message) => child.send(message),
@@ -42,9 +42,14 @@ function worker(prefix: string[], { distPath, execArgv, env }: PoolOptions): Poo
         detached: true,
       });
       await once(child, 'spawn');
-      exited = once(child, 'exit').then(() => killGroup(child.pid!));
+      exited = once(child, 'exit').then(([code, signal]) => {
+        // Vitest's own error does not name the suite.
+        if (!isStopping) console.error(`suite ${project.name} exited unexpectedly with ${signal ?? code}`);
+        killGroup(child.pid!);
+      });
     },
     async stop() {
+      isStopping = true;
       // The worker then cleans up and exits (setup.ts).
       if (child.connected) child.disconnect();
       await Promise.race([exited, sleep(HANG_MS, undefined, { ref: false })]);
