@@ -10,7 +10,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generate } from 'selfsigned';
@@ -19,6 +19,7 @@ import { onExit, temporaryDirectory } from '../harness/cleanup.ts';
 import type { Network } from '../harness/cluster.ts';
 import { exec, samsaCommand } from '../harness/commands.ts';
 import { hasNamespaces, type Namespaces, namespaces } from '../harness/namespaces.ts';
+import { childrenOf } from '../harness/proc.ts';
 import { Raw, type Requester } from '../harness/raw/connection.ts';
 import type { Service } from '../harness/service.ts';
 import { isShort, step, suiteOptions } from '../harness/suite.ts';
@@ -82,8 +83,7 @@ class Machine {
     const pid = this.process.pid!;
     // Pause the supervisor first, or it would restart its nodes.
     this.process.kill('SIGSTOP');
-    const nodes = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean);
-    for (const each of [...nodes.map(Number), pid]) process.kill(each, 'SIGKILL');
+    for (const each of [...childrenOf(pid), pid]) process.kill(each, 'SIGKILL');
     await this.ended;
   }
 

@@ -3,9 +3,9 @@
  * Brokers are killed one at a time while a producer writes to every partition. After restarting, each broker must
  * automatically regain leadership of its partitions. Use `--brokers N` and `--partitions N` to change the counts.
  */
-import { readFileSync } from 'node:fs';
 import { afterAll } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
+import { memoryMib } from '../harness/proc.ts';
 import type { Service } from '../harness/service.ts';
 import { step, suiteOptions } from '../harness/suite.ts';
 import { startWriter } from './writer.ts';
@@ -60,6 +60,5 @@ async function longestPause() {
 
 /** Returns the total resident memory of all nodes, in MB. */
 function residentMb() {
-  const sizes = cluster.nodes.map(({ pid }) => /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]);
-  return Math.round(sizes.reduce((sum, kb) => sum + Number(kb), 0) / 1024);
+  return Math.round(cluster.nodes.reduce((sum, { pid }) => sum + memoryMib(pid), 0));
 }

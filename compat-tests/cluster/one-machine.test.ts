@@ -5,13 +5,14 @@
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildBatch } from 'samsa-kafka/protocol';
 import { afterAll } from 'vitest';
 import { temporaryDirectory } from '../harness/cleanup.ts';
 import { samsaScript } from '../harness/commands.ts';
+import { childrenOf } from '../harness/proc.ts';
 import { Raw } from '../harness/raw/connection.ts';
 import { step } from '../harness/suite.ts';
 import { until } from '../harness/wait.ts';
@@ -101,8 +102,7 @@ function samsa(...args: string[]) {
 }
 
 const count = () => samsa('consume', 'first', '-e', '-f', '%s\\n').split('\n').length - 1;
-const pidsOf = ({ process: { pid } }: Nodes) =>
-  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
+const pidsOf = (nodes: Nodes) => childrenOf(nodes.process.pid!);
 const isGone = (pid: number) => {
   try {
     return !process.kill(pid, 0);

@@ -23,3 +23,7 @@ export function memoryBytes(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon' = 
 export const memoryMib: typeof memoryBytes = (pid, field) => memoryBytes(pid, field) / 2 ** 20;
 
 export const descriptorCount = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
+
+export function childrenOf(pid: number): number[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
+}
