@@ -10,7 +10,7 @@
  *   --failures N    how many nodes to kill, and then to stop, one at a time (6)
  *   --clients A,B   the clients besides Java
  */
-import { beforeEach, test } from 'vitest';
+import { test } from 'vitest';
 import { type Command, typescript } from '../harness/commands.ts';
 import { folder, goBuild, pythonWith } from '../harness/install.ts';
 import { type Service, startService } from '../harness/service.ts';
@@ -37,10 +37,10 @@ const cluster = useCluster(kinds, { settings: ['offsets.topic.num.partitions=3']
 const services = new Map<string, Service>();
 /** The Java client also administers the cluster. */
 let java: Service;
-
-beforeEach(() => diagnoseOnFailure(cluster));
+let survived = 0;
 
 step('clients produce and consume', async () => {
+  diagnoseOnFailure(cluster);
   const commands = names.map((name) => programs[name]!());
   java = startWriter(cluster.address);
   for (const topic of ['java', ...names]) await java.ask(`create ${topic} 6 ${size} min.insync.replicas=2`);
@@ -56,14 +56,18 @@ for (let time = 0; time < Number(options.failures); time++) {
   const id = 1 + (time % size);
   const how = time % 2 === 0 ? 'kill' : 'stop';
   step(`${how} node ${id}`, async () => {
+    diagnoseOnFailure(cluster);
     const node = cluster.node(id);
     await node[how]();
     await java.ask(`resume ${size - 1}`);
     await node.start();
     await java.ask(`settle ${size}`);
+    survived += 1;
   });
 }
 
-test.each(['java', ...names])('%s consumed everything it produced', async (name) => {
+// These checks are independent of each other, but meaningless after a failed step.
+test.for(['java', ...names])('%s consumed everything it produced', async (name, { skip }) => {
+  skip(survived < Number(options.failures), 'an earlier step failed');
   console.log(`${await (name === 'java' ? java.ask('check') : services.get(name)!.ask('end'))} records`);
 });

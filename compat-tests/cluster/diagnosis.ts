@@ -8,7 +8,7 @@ const responseTimeoutMs = 2000;
 
 /**
  * If the current scenario fails, prints each broker's view of each partition, the leader's end offset, and whether the
- * leader accepts a new record.
+ * leader accepts a new record. This writes to every topic, so do not check their records afterwards.
  */
 export function diagnoseOnFailure({ nodes }: Cluster): void {
   onTestFailed(async () => {

@@ -10,11 +10,11 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, describe, test } from 'vitest';
+import { afterAll, beforeAll, describe } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
 import { hasNamespaces, namespaces } from '../harness/namespaces.ts';
 import type { Service } from '../harness/service.ts';
-import { suiteOptions } from '../harness/suite.ts';
+import { step, suiteOptions } from '../harness/suite.ts';
 import { HANG_MS, STALL_MS } from '../harness/wait.ts';
 import { diagnoseOnFailure } from './diagnosis.ts';
 import { copyLogs, kindsOf } from './support.ts';
@@ -70,7 +70,6 @@ beforeAll(async () => {
   cluster = new Cluster(hasNamespaces() ? { network: namespaces() } : {});
   await cluster.start(...kinds);
 });
-beforeEach(() => diagnoseOnFailure(cluster));
 afterAll(async () => {
   if (options.logs !== undefined) copyLogs(cluster, options.logs);
   await cluster.end();
@@ -83,12 +82,22 @@ for (const [topic, failure] of Object.entries(failures)) {
     });
     afterAll(() => writer.kill());
 
-    test('no partition stalls', () => measure(topic, failure));
-    test('records are stored once, in order, at their acknowledged offsets', () => writer.ask('check'));
+    let longestMs: number;
+    step('records are stored once, in order, at their acknowledged offsets', async () => {
+      diagnoseOnFailure(cluster);
+      longestMs = await measure(topic, failure);
+      await writer.ask('check');
+    });
+    if (hasLimits) {
+      step('no partition stalls', () => {
+        assert.ok(longestMs <= (failure.limitMs ?? STALL_MS), `a partition stalled for ${longestMs} ms`);
+      });
+    }
   });
 }
 
-async function measure(topic: string, { run, limitMs = STALL_MS, times = Number(options.times) }: Failure) {
+/** Causes a failure repeatedly under load, and returns the longest pause of a partition. */
+async function measure(topic: string, { run, times = Number(options.times) }: Failure) {
   await writer.ask(`create ${topic} ${partitions} ${size} min.insync.replicas=2`);
   await writer.ask(`write ${topic} ${everyMs}`);
   await settle();
@@ -105,7 +114,7 @@ async function measure(topic: string, { run, limitMs = STALL_MS, times = Number(
   const sorted = pauses.toSorted((a, b) => a - b);
   const [middle, most] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)!];
   console.log(`in ${times} failures, the longest partition outage is ${middle} ms (median), ${most} ms (worst)`);
-  if (hasLimits) assert.ok(most <= limitMs, `a partition stalled for ${most} ms`);
+  return most;
 }
 
 /** Returns the longest time that writes to any partition have stalled since the last call, as `{ ms, what }`. */
