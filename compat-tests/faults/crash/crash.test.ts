@@ -76,7 +76,9 @@ async function killRepeatedly(seed: number, kills: number) {
   onTestFinished(() => broker.end());
   const partitions = await begin(broker, random);
   const hasCompacted = async () => {
-    if (totals.compactedAway === 0) await check(broker, partitions, commits);
+    if (totals.compactedAway > 0) return true;
+    await growCompacted(broker, partitions);
+    await check(broker, partitions, commits);
     return totals.compactedAway > 0;
   };
   for (let kill = 1; kill <= kills; kill++) {
@@ -164,6 +166,15 @@ async function loadAndKill(broker: Broker, partitions: Partition[], commits: Com
     isOver = true;
     await failures.finally(() => connections.map((each) => each.close()));
   }
+}
+
+/** The active segment is never compacted, and on a slow machine the load between kills may not have filled it. */
+async function growCompacted(broker: Broker, partitions: Partition[]) {
+  const raw = await Raw.connect(broker.address);
+  const partition = partitions.find(({ topic }) => topic === 'compacted')!;
+  const end = partition.next + 100;
+  await partition.load(raw, { isOver: () => partition.next >= end, mayRefuse: () => false });
+  raw.close();
 }
 
 /** Kills a broker at a random point during startup. */
