@@ -55,6 +55,8 @@ export class TcpProxy {
     const upstream = connect({ ...this.#target, noDelay: true });
     this.#upstreams.set(client, upstream);
     upstream.on('error', () => client.destroy()).pipe(client);
+    // Nothing reads from the client any more, so its own close would go unnoticed behind unread data.
+    upstream.on('close', () => client.destroySoon());
     if (!this.#isDiscarding) client.pipe(upstream);
     else client.resume();
     client.on('error', () => {});
