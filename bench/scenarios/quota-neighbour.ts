@@ -1,4 +1,7 @@
-/** The flooding client ignores its throttle times. The flood without a quota shows what the quota prevents. */
+/**
+ * The flooding client pipelines small requests without limit and ignores its throttle times, which no client library
+ * does. `backfill-neighbour` has a realistic neighbour. The flood without a quota shows what the quota prevents.
+ */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { buildBatch } from 'samsa-kafka/protocol';
@@ -9,7 +12,7 @@ import { sleep } from '../support/sleep.ts';
 import type { Topic } from '../support/topics.ts';
 
 export default {
-  title: 'sequential produces beside a client that floods the broker, as a percentage of their rate alone',
+  title: 'sequential produces beside a client that floods the broker with raw requests',
   maxRounds: 3,
   kafkaWarmupSeconds: 30,
   async run({ address, topics }, { seconds, warmupSeconds }) {
@@ -19,23 +22,33 @@ export default {
     const ops = [{ key: 'producer_byte_rate', value: 100_000, remove: false }];
     await client.request('AlterClientQuotas', 1, { entries: [{ entity, ops }] });
     const request = produceOf(topic, 100);
-    const requestsBeside = async (clientId?: string) => {
+    const ratesBeside = async (clientId?: string) => {
       const neighbour = clientId === undefined ? undefined : flood(address, topic, clientId);
       await sleep(warmupSeconds);
+      const [startOffset = 0] = await topic.endOffsets();
+      const startMs = performance.now();
       let requests = 0;
-      for (const endMs = performance.now() + (seconds * 1000) / 3; performance.now() < endMs; requests++) {
+      for (const endMs = startMs + (seconds * 1000) / 3; performance.now() < endMs; requests++) {
         const { throttleTimeMs, responses } = await client.request('Produce', 9, request);
         assert.deepEqual([throttleTimeMs, responses[0]!.partitionResponses[0]!.errorCode], [0, 0]);
       }
+      const [endOffset = 0] = await topic.endOffsets();
+      const elapsedSeconds = (performance.now() - startMs) / 1000;
       neighbour?.resetAndDestroy();
-      return requests;
+      return { own: requests / elapsedSeconds, flood: (endOffset - startOffset - requests) / elapsedSeconds };
     };
-    const alone = await requestsBeside();
-    const withQuotaPercent = (100 * (await requestsBeside('throttled'))) / alone;
-    const withoutQuotaPercent = (100 * (await requestsBeside('unlimited'))) / alone;
+    const alone = await ratesBeside();
+    const throttled = await ratesBeside('throttled');
+    const unlimited = await ratesBeside('unlimited');
     client.close();
     await topic.delete();
-    return { withQuotaPercent, withoutQuotaPercent };
+    return {
+      alonePerSecond: alone.own,
+      besideFloodPerSecond: unlimited.own,
+      floodPerSecond: unlimited.flood,
+      withQuotaPercent: (100 * throttled.own) / alone.own,
+      withoutQuotaPercent: (100 * unlimited.own) / alone.own,
+    };
   },
 } satisfies Scenario;
 

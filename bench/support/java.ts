@@ -118,7 +118,7 @@ export function javaQueueScenario({
 }
 
 /** The Java client that takes the measurements. All runs share one JVM. */
-class MeasuringClient {
+export class MeasuringClient {
   #child;
   #responses;
   #ended;

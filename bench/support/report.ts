@@ -27,6 +27,13 @@ const LABELS = {
   thirdJoinsMs: 'ms after a third member joins',
   thousandJoinMs: 'ms after 1,000 members join',
   restartSeconds: 'seconds to restart',
+  noneP99Ms: 'p99 latency beside uncompressed batches, ms',
+  lz4P99Ms: 'p99 latency beside lz4 batches, ms',
+  zstdP99Ms: 'p99 latency beside zstd batches, ms',
+  gzipP99Ms: 'p99 latency beside gzip batches, ms',
+  alonePerSecond: 'requests/s alone',
+  besideFloodPerSecond: 'requests/s beside the flood, without quotas',
+  floodPerSecond: 'requests/s of the flood, without quotas',
   withQuotaPercent: '% of its usual rate, if the other has a quota',
   withoutQuotaPercent: '% of its usual rate, without quotas',
 } satisfies Partial<Record<Figure, string>>;
@@ -88,7 +95,21 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
   failover: ['The longest pause in writes to three nodes', 'brokerKilledMs', 'controllerKilledMs', 'nodeStoppedMs'],
   'group-settle': ['A consumer group (KIP-848) finishes rebalancing', 'thirdJoinsMs', 'thousandJoinMs'],
   'partitions-10k': ['One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
-  'quota-neighbour': ['One client produces while another floods the broker', 'withQuotaPercent', 'withoutQuotaPercent'],
+  'backfill-neighbour': [
+    'Java client: 1,000 records per second, while another producer backfills at full speed',
+    'noneP99Ms',
+    'lz4P99Ms',
+    'zstdP99Ms',
+    'gzipP99Ms',
+  ],
+  'quota-neighbour': [
+    'One client produces while another floods the broker',
+    'alonePerSecond',
+    'besideFloodPerSecond',
+    'floodPerSecond',
+    'withQuotaPercent',
+    'withoutQuotaPercent',
+  ],
 };
 
 /** The rows of the README. */
@@ -122,7 +143,7 @@ function summary({ scenarios }: Results): string {
 
 /** Lists the results in which Samsa's median is more than 10% worse than Kafka's. */
 function losses({ scenarios }: Results): string {
-  const rows = measuredWorkloads(scenarios).flatMap(([name, [workload, ...metrics]]) =>
+  const rows = measuredWorkloads(scenarios).flatMap(({ name, workload, metrics }) =>
     metrics.flatMap((metric) => {
       const [samsa = 0, kafka = 0] = valuesOf(scenarios[name]!, metric).map((values) => median(values)!);
       const loses = /(PerSecond|Percent)$/.test(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
@@ -133,7 +154,7 @@ function losses({ scenarios }: Results): string {
 }
 
 function allResults({ commit, machine, node, java, kafka, scenarios }: Results): string {
-  const rows = measuredWorkloads(scenarios).flatMap(([name, [workload, ...metrics]]) =>
+  const rows = measuredWorkloads(scenarios).flatMap(({ name, workload, metrics }) =>
     metrics.map((metric, index) => [
       index === 0 ? `${workload} (\`${name}\`)` : '',
       LABELS[metric],
@@ -144,8 +165,15 @@ function allResults({ commit, machine, node, java, kafka, scenarios }: Results):
   return `${table(['Workload', 'Metric'], rows)}\n\n${versions}\nMachine: ${machine}.`;
 }
 
+/** The workloads and metrics that a run has measured. It may be older than some of them. */
 function measuredWorkloads(scenarios: Results['scenarios']) {
-  return Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
+  return Object.entries(WORKLOADS)
+    .filter(([name]) => name in scenarios)
+    .map(([name, [workload, ...metrics]]) => ({
+      name,
+      workload,
+      metrics: metrics.filter((metric) => valuesOf(scenarios[name]!, metric).flat().length > 0),
+    }));
 }
 
 /** The metric's value in each round, for Samsa and for Kafka. */
