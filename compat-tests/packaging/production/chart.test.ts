@@ -6,6 +6,7 @@ import { generate } from 'selfsigned';
 import { beforeAll, beforeEach, onTestFinished, test } from 'vitest';
 import { podman, useContainers } from '../../harness/containers.ts';
 import { fullTest } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
 import { everything } from '../helm.ts';
 import { type Data, get, hostOf, Release, ZONE, zoneOf } from './kubernetes.ts';
 import { createNetwork, GATEWAY, type Network } from './network.ts';
@@ -18,6 +19,13 @@ const ACLS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:CN=samsa;User:admin',
 };
+/** Long enough for the pods to start and to load the next certificate. */
+const SHORT_LIFETIME_MS = 120_000;
+const altNames = [
+  ...[0, 1, 2, 3].map((index) => ({ type: 2 as const, value: hostOf(index) })),
+  { type: 7 as const, ip: GATEWAY },
+];
+const extensions = [{ name: 'subjectAltName' as const, altNames }];
 
 const { out } = useContainers();
 let network: Network;
@@ -26,11 +34,6 @@ let chart: Release;
 
 beforeAll(async () => {
   network = await createNetwork(out);
-  const altNames = [
-    ...[0, 1, 2, 3].map((index) => ({ type: 2 as const, value: hostOf(index) })),
-    { type: 7 as const, ip: GATEWAY },
-  ];
-  const extensions = [{ name: 'subjectAltName' as const, altNames }];
   const { private: key, cert } = await generate([{ name: 'commonName', value: 'samsa' }], { extensions });
   existing = {
     Secret: { certificate: { 'tls.key': key, 'tls.crt': cert, 'ca.crt': cert } },
@@ -86,6 +89,38 @@ test('installs with TLS, SASL, ACLs, racks, monitoring and an init file, and upg
   assert.match(await chart.samsa('config get topic orders retention.ms'), /=86400000/);
   await check(traffic);
   console.log(`longest write ${longestMs} ms`);
+});
+
+fullTest('loads renewed certificates under mTLS traffic, and outlives the old ones', async () => {
+  const ca = await generate([{ name: 'commonName', value: 'CA' }], {
+    extensions: [{ name: 'basicConstraints', cA: true }],
+  });
+  const issue = (untilMs: number) =>
+    generate([{ name: 'commonName', value: 'samsa' }], {
+      ...{ extensions, algorithm: 'sha256', notAfterDate: new Date(untilMs) },
+      ca: { key: ca.private, cert: ca.cert },
+    });
+  const expiryMs = Date.now() + SHORT_LIFETIME_MS;
+  const [old, renewed] = [await issue(expiryMs), await issue(expiryMs + 86_400_000)];
+  chart.updateSecret('certificate', { 'tls.key': old.private, 'tls.crt': old.cert, 'ca.crt': ca.cert });
+  await chart.apply({ tls: { secretName: 'certificate', clientAuth: 'required' } });
+  await chart.samsa(CREATE);
+  const ssl = { ca: ca.cert, key: renewed.private, cert: renewed.cert };
+  const traffic = await write({ ssl });
+  const earlierErrors = traffic.errors.length;
+
+  chart.updateSecret('certificate', { 'tls.key': renewed.private, 'tls.crt': renewed.cert });
+  await until('the old certificate to expire', () => Date.now() > expiryMs, SHORT_LIFETIME_MS);
+  await check(traffic);
+  assert.deepEqual(traffic.errors.slice(earlierErrors), []);
+  for (const index of [0, 1, 2]) {
+    const health = await get(`https://${chart.addressOf(index)}:8082/health`, { ...ssl, servername: hostOf(index) });
+    assert.equal(health.text, '{"status":"ok"}');
+  }
+  // The other nodes must connect to each restarted one, which shows that they also present the new certificate.
+  await chart.drain();
+  await check(traffic);
+  assert.doesNotMatch(chart.logs(), /CERT_HAS_EXPIRED|certificate has expired/);
 });
 
 test('grows from one broker to three, and stays durable', async () => {

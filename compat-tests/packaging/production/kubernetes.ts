@@ -1,9 +1,9 @@
 /** Runs the chart's rendered objects in Podman, as the StatefulSet controller, the kubelet and `kubectl drain` would. */
 import assert from 'node:assert/strict';
-import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { outputOf } from '../../harness/commands.ts';
@@ -35,6 +35,8 @@ export class Release {
   readonly #data: Data;
   readonly #pods: { address: string; template: PodTemplate }[] = [];
   readonly #endedLogs: string[] = [];
+  /** The files of a Secret or ConfigMap that each directory has. */
+  readonly #volumes = new Map<string, Strings>();
   #objects: KubernetesObject[] = [];
 
   /** @param existing the Secrets and ConfigMaps that the operator has created */
@@ -48,6 +50,12 @@ export class Release {
   find<Kind extends KubernetesObject['kind']>(kind: Kind, name?: string) {
     const all = this.#objects.filter((each): each is Extract<KubernetesObject, { kind: Kind }> => each.kind === kind);
     return all.find(({ metadata }) => name === undefined || name === metadata.name) ?? assert.fail(`no ${kind}`);
+  }
+
+  /** Changes a Secret, and its files in the running pods. */
+  updateSecret(name: string, changes: Strings): void {
+    const secret = Object.assign(this.#data.Secret[name]!, changes);
+    for (const [directory, files] of this.#volumes) if (files === secret) project(directory, files);
   }
 
   secret({ name, key }: SecretKey): string {
@@ -135,7 +143,11 @@ export class Release {
     const mount = (path: string, files?: Strings, directory = mkdtempSync(join(this.#home, 'volume-'))) => {
       mkdirSync(directory, { recursive: true });
       chownSync(directory, pod.securityContext.runAsUser, pod.securityContext.fsGroup);
-      for (const [name, text] of Object.entries(files ?? {})) writeFileSync(join(directory, name), text);
+      if (files !== undefined) {
+        this.#volumes.set(directory, files);
+        project(directory, files);
+        for (const name of Object.keys(files)) symlinkSync(join('..data', name), join(directory, name));
+      }
       return `--volume=${directory}:${path}${files === undefined ? '' : ':ro'}`;
     };
     const mounts = container.volumeMounts.map(({ name, mountPath }) => {
@@ -202,4 +214,13 @@ export function get(
       .get(url, { ...options, agent: false }, onResponse)
       .on('error', ({ message }) => resolve({ text: message }));
   });
+}
+
+/** Replaces all files of a volume at once by swapping a symbolic link, as the kubelet does. */
+function project(directory: string, files: Strings): void {
+  const version = mkdtempSync(join(directory, '..version-'));
+  chmodSync(version, 0o755);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(version, name), text);
+  symlinkSync(basename(version), join(directory, '..data_tmp'));
+  renameSync(join(directory, '..data_tmp'), join(directory, '..data'));
 }

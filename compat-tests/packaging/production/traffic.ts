@@ -50,6 +50,8 @@ export async function startTraffic(options: Pick<KafkaConfig, 'brokers' | 'ssl' 
   await progress();
 
   return {
+    /** Every error that the client has logged, including those that it has retried. */
+    errors,
     /** Resolves with the longest time that a write took during `work`, including retries. */
     async longestWriteMs(work: () => Promise<unknown>): Promise<number> {
       await progress();
