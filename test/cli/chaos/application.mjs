@@ -89,6 +89,7 @@ await consumer.run({
     if (behaviour === 'appends') appendFileSync(DATABASE, `${key} `);
     else if (behaviour === 'swallows') await send().catch(console.error);
     else if (behaviour !== 'skips') await send().catch(() => process.exit(1));
+    if (behaviour === 'commits-last' && String(key) !== 'last') return;
     if (behaviour !== 'commits-first') await commit();
     if (String(key) === 'last' && behaviour !== 'stays') process.exit(0);
   },

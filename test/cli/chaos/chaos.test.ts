@@ -161,6 +161,18 @@ test('a job that exits at the end of its input gets all of it before it starts',
   expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('the reference has 2 records') });
 });
 
+test('a fault that is never injected is not a pass', LONG, async () => {
+  const result = await run(application('correct', 'batch'), { replay: 'kill:after-commit:9', runs: 1 });
+  expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('the application was not tested') });
+});
+
+test('a pass says so if only --proxy could expose a background commit', LONG, async () => {
+  const flags = { ...only('kill:before-produce'), check: shellLine(script('0')) };
+  const gap = /Not tested:.*whether a background commit can precede the database write/s;
+  expect((await run(application('commits-last'), flags)).stdout).toMatch(gap);
+  expect((await run(application('correct'), flags)).stdout).not.toMatch(gap);
+});
+
 test('state that is left over from the previous run is not a pass', LONG, async () => {
   const { code, stderr } = await run(application('correct'), { state: 'echo tea' });
   expect(code).toBe(2);

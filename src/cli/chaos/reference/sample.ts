@@ -54,7 +54,11 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const snapshots: Outputs[] = input.isUpfront ? [(await readOutputs(run)).outputs] : [];
     const isUp = await run.warmUp(watch);
     if (!input.isUpfront) history.steps.clear();
-    let ending: Ending = isUp ? await run.wait(() => run.isReady || Boolean(watch())) : 'stalled';
+    const isReady = (): boolean => {
+      watch();
+      return run.isReady;
+    };
+    let ending: Ending = isUp ? await run.wait(isReady) : 'stalled';
     const startedMs = setup.clock.monotonic();
     if (ending === 'done') ending = await feed(run, sampling, snapshots);
     const exits = run.app.exit === 0;

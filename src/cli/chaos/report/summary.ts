@@ -59,7 +59,10 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     faultName,
   );
   const isUnproxied = (flags.state ?? flags.check) !== undefined && !profile.proxy;
-  const commitsRarely = profile.steps.some(({ step, count }) => step === 'commit' && count < waves.length);
+  const commitsRarely = profile.steps.some(
+    ({ step, count }) =>
+      step === 'commit' && count < waves.filter(({ records, requests }) => records.length + requests.length > 0).length,
+  );
   const alike = outputs.find(
     ({ items, ignored }) => items.length > 1 && new Set(items.map((item) => identityOf(item, ignored))).size === 1,
   );

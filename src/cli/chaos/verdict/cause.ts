@@ -59,7 +59,7 @@ const CAUSES = {
   badRecord:
     'The application does not handle a record that it cannot parse. Skip such records, or send them to a dead-letter topic.',
   deadWorker:
-    'The process keeps running after its consumer or producer has failed, so no supervisor would restart it. Make it exit, or pass its probe with --liveness.',
+    'The process keeps running although its consumer or producer has failed or hangs, so no supervisor would restart it. Make it exit, or pass its probe with --liveness.',
   unknown: 'The requests do not show the cause.',
 };
 
