@@ -20,7 +20,9 @@ if "GROUP_PROTOCOL" in os.environ:
     settings["group.protocol"] = os.environ["GROUP_PROTOCOL"]
 consumer = Consumer(common | settings)
 transactional_id = {"outside-transaction": "billing", "unique-id": str(uuid.uuid4())}.get(design)
-producer = Producer(common | ({"transactional.id": transactional_id} if transactional_id else {}))
+# After a rebootstrap, librdkafka hangs in send_offsets_to_transaction (see FINDINGS.md).
+transactional = {"transactional.id": transactional_id, "metadata.recovery.strategy": "none"}
+producer = Producer(common | (transactional if transactional_id else {}))
 is_running = True
 flush_at = None
 
