@@ -43,7 +43,7 @@ const selected = (version: Version) =>
   );
 
 for (const { client, design, bug, problem, judge = 'records', command } of selected('buggy')) {
-  describe.concurrent(client, () =>
+  describe.concurrent(client, () => {
     describe(design, { concurrent: false }, () => {
       let project: Project;
       let replay: string;
@@ -63,8 +63,8 @@ for (const { client, design, bug, problem, judge = 'records', command } of selec
         }
         assert.ok(reproduced >= 0.9 * Number(replays), `${reproduced} of ${replays}`);
       });
-    }),
-  );
+    });
+  });
 }
 
 for (const { client, design, judge = 'records', command } of selected('fixed')) {
