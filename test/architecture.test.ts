@@ -8,7 +8,9 @@ const sourceFolders = readdirSync(join(root, 'src'), { withFileTypes: true }).fi
 const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 'console', 'deploy', 'test'].map(
   (folder) => `${folder}/README.md`,
 );
-const text = ['docs/architecture.md', 'docs/extensions.md', ...readmes].map((path) => readFileSync(join(root, path), 'utf8')).join('\n');
+const text = ['docs/architecture.md', 'docs/extensions.md', ...readmes]
+  .map((path) => readFileSync(join(root, path), 'utf8'))
+  .join('\n');
 const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [
   `/${folder}`,
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { TYPESCRIPT } from '../compat-tests/harness/commands.ts';
 import { freePort } from '../compat-tests/harness/ports.ts';
 
 const MODULE = new URL('../compat-tests/harness/ports.ts', import.meta.url).href;
@@ -14,7 +15,7 @@ test('an allocated but unbound port is not allocated again, in this or another p
   const refusal = `all ports from ${port} to ${port} are in use`;
   await expect(freePort(only(port))).rejects.toThrow(refusal);
   const program = `import('${MODULE}').then(({ freePort }) => freePort(${JSON.stringify(only(port))}))`;
-  expect(() => execFileSync(process.execPath, ['-e', program], { stdio: 'pipe' })).toThrow(refusal);
+  expect(() => execFileSync(process.execPath, [...TYPESCRIPT, '-e', program], { stdio: 'pipe' })).toThrow(refusal);
 });
 
 test('a port that another program listens on is not allocated', async () => {

@@ -19,7 +19,9 @@ test('every compatibility suite has a tier', () => {
 test('a suite runs at night, unless the gate runs all of it', () => {
   const onlyInGate = Object.entries(suites).filter(([name]) => !jobs.includes(`compat:${name}`));
   expect(onlyInGate.filter(([, { tier, short }]) => tier !== 'gate' || short !== undefined)).toEqual([]);
-  expect(tiers.nightly.jobs.map(({ command }) => command)).toContain('scripts/run.mjs compat-tests/harness/vitest/run.ts faults --full');
+  expect(tiers.nightly.jobs.map(({ command }) => command)).toContain(
+    'scripts/run.mjs compat-tests/harness/vitest/run.ts faults --full',
+  );
 });
 
 test('the release tier has the steps of the gate, and a short form of every other nightly job', () => {

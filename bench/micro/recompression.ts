@@ -40,10 +40,7 @@ for (const [from, compressionType] of CODECS) {
       const asked = performance.now();
       const copy = Buffer.allocUnsafeSlow(records.length);
       records.copy(copy);
-      const done = executor.run(
-        samsa.preparation.job,
-        { input: { records: copy, ...rules }, maxBytes: 1e9 },
-      );
+      const done = executor.run(samsa.preparation.job, { input: { records: copy, ...rules }, maxBytes: 1e9 });
       held.push(performance.now() - asked);
       await done;
       there.push(performance.now() - asked);

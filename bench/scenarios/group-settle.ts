@@ -27,7 +27,7 @@ export default {
 async function settleJava({ address, topics }: BenchBroker, isSequential: boolean): Promise<number> {
   const { java } = installMembers('java');
   const topic = await topics.create(PARTITIONS);
-  const command = [...java, address, topic.name, topic.name, 'group.protocol=consumer', 'wait=true'];
+  const command: typeof java = [...java, address, topic.name, topic.name, 'group.protocol=consumer', 'wait=true'];
   const watch = new Watch();
   const members = ['a', 'b', 'c'].map((name) => startMember(name, watch, command));
   const eventsOf = (kind: string) => watch.events.filter((event) => event.kind === kind);

@@ -2,7 +2,10 @@
 import { accessSync, constants, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Where users mount volumes, and the directory of the data in each. */
+/**
+ * Where users mount volumes, and the directory of the data in each.
+ * @type {[string, string][]}
+ */
 const VOLUMES = [
   ['/var/lib/kafka/data', ''],
   ['/var/lib/kafka', '/data'],
@@ -13,33 +16,38 @@ const VOLUMES = [
   ['/tmp/kafka-logs', ''],
   ['/kafka', '/data'],
 ];
+/** @type {[string, string]} */
 const OWN_VOLUME = ['/var/lib/samsa', '/data'];
 /** Docker always mounts the image's own volume. Unless the user has named one, its name is random. */
 const ANONYMOUS = /\/[0-9a-f]{64}\/_data$/;
 
 /** The volume that holds the data unless `log.dirs` is set. */
-export function dataVolume(root) {
+export function dataVolume(root = '') {
   const mounts = mountsOf(root);
   const [place, below] = VOLUMES.find(([each]) => mounts.has(each)) ?? OWN_VOLUME;
   return { place, directory: place + below };
 }
 
-/** Returns a warning if the user has mounted a data volume, but a log directory is outside all volumes. */
+/**
+ * Returns a warning if the user has mounted a data volume, but a log directory is outside all volumes.
+ * @param {string[]} logDirs
+ */
 export function persistenceWarning(logDirs, root = '') {
   const [mounts, { place, directory }] = [mountsOf(root), dataVolume(root)];
   const outside = logDirs.find((path) => ![...mounts.keys()].some((mount) => `${path}/`.startsWith(`${mount}/`)));
-  if (outside === undefined || !mounts.has(place) || ANONYMOUS.test(mounts.get(place))) return undefined;
+  if (outside === undefined || !mounts.has(place) || ANONYMOUS.test(mounts.get(place) ?? '')) return undefined;
   return `the data will not persist when this container is removed: a volume is mounted at ${place}, but the log directory is ${outside}. Set KAFKA_LOG_DIRS=${directory}`;
 }
 
 /**
  * Returns the problem and its fix if another user, such as Bitnami's 1001, owns logs that this process cannot write.
  * The broker would notice some of those files only when a client first writes to them.
+ * @param {string} directory
  */
 export function ownershipError(directory) {
   const denied = firstDenied(directory, /^\.lock$|-\d+$/);
   if (denied === undefined) return undefined;
-  const [userId, ownerId] = [process.getuid(), statSync(denied).uid];
+  const [userId, ownerId] = [process.getuid?.(), statSync(denied).uid];
   const chown = `run docker run --rm --user 0 --volumes-from CONTAINER busybox chown -R ${userId} ${directory}`;
   const inDocker =
     ownerId === 0 ? chown : `set user: "${ownerId}" in Compose (docker run --user ${ownerId}), or ${chown}`;
@@ -51,11 +59,15 @@ export function ownershipError(directory) {
   return `the broker runs as user ${userId}, and ${denied} belongs to user ${ownerId}: ${fix}${isOfZooKeeper ? migration : ''}`;
 }
 
-/** Searches `path`, and everything below its entries that match `names`. The broker reports all other disk errors. */
+/**
+ * Searches `path`, and everything below its entries that match `names`. The broker reports all other disk errors.
+ * @param {string} path
+ * @returns {string | undefined}
+ */
 function firstDenied(path, names = /./) {
   try {
     const stat = statSync(path);
-    if (stat.uid !== process.getuid() && accessError(path, constants.W_OK) === 'EACCES') return path;
+    if (stat.uid !== process.getuid?.() && accessError(path, constants.W_OK) === 'EACCES') return path;
     const entries = stat.isDirectory() ? readdirSync(path).filter((name) => names.test(name)) : [];
     return entries.map((name) => firstDenied(join(path, name))).find(Boolean);
   } catch {
@@ -63,16 +75,20 @@ function firstDenied(path, names = /./) {
   }
 }
 
+/**
+ * @param {string} path
+ * @param {number} mode
+ */
 function accessError(path, mode) {
   try {
     accessSync(path, mode);
-  } catch ({ code }) {
-    return code;
+  } catch (error) {
+    return /** @type {NodeJS.ErrnoException} */ (error).code;
   }
 }
 
 /** The source of each mount point. */
-function mountsOf(root) {
+function mountsOf(root = '') {
   const lines = readFileSync(`${root}/proc/self/mountinfo`, 'utf8').trim().split('\n');
   return new Map(lines.map((line) => line.split(' ')).map(([, , , source, place]) => [place, source]));
 }

@@ -157,12 +157,14 @@ test('heartbeats resume after a coordinator outage, and stop on a fatal error', 
 
 test('close() leaves no group member or timer behind, even if it is called while the join response is in flight', async () => {
   let response: ((nothing: undefined) => void) | undefined;
+  let isJoining = false;
   // The first response contains a topic ID, which the member must resolve with a metadata request.
-  const { consumer, cluster, clock } = await newcomer('consumer', (request) =>
-    request === 'MetadataRequest' && response === undefined
+  const { consumer, cluster, clock } = await newcomer('consumer', (request) => {
+    isJoining ||= request === 'ConsumerGroupHeartbeatRequest';
+    return isJoining && request === 'MetadataRequest' && response === undefined
       ? new Promise((resolve) => (response = resolve))
-      : undefined,
-  );
+      : undefined;
+  });
   while (response === undefined) await consumer.poll();
   await consumer.close();
   response(undefined);

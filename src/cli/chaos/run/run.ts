@@ -1,5 +1,6 @@
 /** One run of the application on a fresh broker: the controls that a fault needs, and the signs of progress. */
 import type { TracedRequest } from '../../../../protocol/samsa/diagnostics.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import type { InitState } from '../../../services/init/init-state.ts';
@@ -66,7 +67,7 @@ export class Run {
   #app: Application | undefined;
   #state: string | undefined;
   #sequence = 0;
-  #refreshing: Promise<unknown> = Promise.resolve();
+  readonly #refreshing = new Mutex();
   #isReadingOverHttp = false;
   #isWarmingUp = false;
   #activityMs = 0;
@@ -381,7 +382,7 @@ export class Run {
 
   /** Adds the latest requests to the history. */
   async refresh(): Promise<void> {
-    this.#refreshing = this.#refreshing.then(async () => {
+    await this.#refreshing.run(async () => {
       const { history } = this;
       const requests = await this.#readTrace();
       const { progress, activity } = history;
@@ -391,7 +392,6 @@ export class Run {
       if (activity !== history.activity) this.#activityMs = this.setup.clock.monotonic();
       if (progress !== history.progress) this.#noteProgress();
     });
-    await this.#refreshing;
   }
 
   async #tick(): Promise<void> {
