@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { isLong } from './test/support/long.ts';
+import { SLOW_FILES } from './test/support/slow.ts';
 import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from './test/support/timeouts.ts';
 
 /** Takes a quarter as long as all other files combined. */
@@ -31,15 +32,21 @@ const lockHash = createHash('sha256')
   .digest('hex');
 const moduleCache = `node_modules/.cache/vitest-${lockHash.slice(0, 12)}`;
 
+/** Set by scripts/test.mjs. */
+const files = process.env.SAMSA_TEST_FILES;
+
 export default defineConfig({
   test: {
     // Vitest's types declare this only as a command line option.
     ...{ tagsFilter },
     tags,
     sequence: { sequencer: LongestFirst },
-    include: ['test/**/*.test.ts'],
-    // Only `npm run fuzz` runs this file, because a seed does not determine the IDs and timing of a broker process.
-    exclude: process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : [],
+    include: files === 'slow' ? SLOW_FILES : ['test/**/*.test.ts'],
+    exclude: [
+      ...(files === 'fast' ? SLOW_FILES : []),
+      // Only `npm run fuzz` runs this file, because a seed does not determine the IDs and timing of a broker process.
+      ...(process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : []),
+    ],
     // Worker threads run the built code, even when everything else runs from source.
     globalSetup: ['scripts/ensure-built.mjs'],
     setupFiles: [

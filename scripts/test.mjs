@@ -2,8 +2,12 @@
  * `npm test`: installs, builds and runs vitest. Always ends with `N passed, N failed`, even after a crash. Arguments go
  * to vitest: `npm test -- test/broker/log`.
  *
- * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`). `npm test -- --disk windows`
- * selects a disk profile (`test/support/disk-profiles/profiles.ts`). `npm test -- --properties` runs the property-based tests with a new seed.
+ * One of these may come first:
+ *
+ *   --slow        the files that take longest (`test/support/slow.ts`)
+ *   --long        the cases that the gate leaves out (`test/support/long.ts`)
+ *   --disk NAME   selects a disk profile (`test/support/disk-profiles/profiles.ts`)
+ *   --properties  the property-based tests, with a new seed
  */
 
 import { randomInt } from 'node:crypto';
@@ -19,15 +23,21 @@ const folder = mkdtempSync(join(inMemory() ?? tmpdir(), 'samsa-test-'));
 // Make the folder readable by everyone, because some tests run programs as another user.
 chmodSync(folder, 0o755);
 const isLong = process.argv[2] === '--long';
-const args = process.argv.slice(isLong ? 3 : 2);
+const isSlow = process.argv[2] === '--slow';
+const args = process.argv.slice(isLong || isSlow ? 3 : 2);
 if (args[0] === '--disk') [, process.env.SAMSA_TEST_DISK] = args.splice(0, 2);
-const files = isLong && args.every((arg) => arg.startsWith('-')) ? testsWith(/\btags:/) : [];
+const namesTests = () => args.some((arg) => !arg.startsWith('-'));
+if (isLong && !namesTests()) args.unshift(...testsWith(/\btags:/));
 if (args[0] === '--properties') {
   args.splice(0, 1, ...testsWith(/'fast-check'/));
   process.env.PROPERTY_SEED ??= String(randomInt(2 ** 31));
 }
 const temporary = process.platform === 'win32' ? { TEMP: folder } : { TMPDIR: folder };
-runVitest(['--reporter=default', ...files, ...args], { ...temporary, ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}) });
+runVitest([`--reporter=${join(root, 'scripts', 'quiet-reporter.mjs')}`, ...args], {
+  ...temporary,
+  ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}),
+  SAMSA_TEST_FILES: isSlow ? 'slow' : namesTests() ? 'all' : 'fast',
+});
 rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 
 /**

@@ -31,6 +31,7 @@ export const tiers = {
     jobs: [
       alone('gate:check', 'scripts/check.mjs'),
       alone('gate:test', 'scripts/test.mjs'),
+      alone('gate:slow', 'scripts/test.mjs --slow'),
       alone('gate:compat', COMPAT),
       alone('long', 'scripts/test.mjs --long'),
       alone('newest-node', 'scripts/newest-node.mjs'),

@@ -15,7 +15,7 @@ import { run } from '../../harness/install.ts';
 import { suiteOptions } from '../../harness/suite.ts';
 import { Wine } from './wine.ts';
 
-const { tests: paths = [] } = suiteOptions({ tests: { type: 'string', multiple: true } });
+const { tests: paths = ['test/'] } = suiteOptions({ tests: { type: 'string', multiple: true } });
 const home = temporaryDirectory('windows');
 const [node, clone] = [join(home, 'node.exe'), join(home, 'samsa')];
 
