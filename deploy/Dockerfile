@@ -14,6 +14,7 @@ FROM scratch
 COPY --from=root /system/ /
 COPY --from=root /samsa/ /
 LABEL org.opencontainers.image.title=Samsa org.opencontainers.image.licenses=Apache-2.0
+LABEL org.opencontainers.image.description="A drop-in Kafka broker that finds the bugs in your application."
 ENV PATH=/usr/local/bin:/usr/bin:/bin SAMSA_CACHE_DIR=/usr/local/lib/samsa SAMSA_KAFKA_ENV=true
 # The user of the images of Apache Kafka and Confluent, and the group of Bitnami's and of OpenShift, so that their volumes stay usable.
 USER 1000:0

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: samsa
-description: A cluster of Samsa, a Kafka broker
+description: A drop-in Kafka broker that finds the bugs in your application. This chart runs a cluster.
 type: application
 # `npm run release` sets both to the version of package.json.
 version: 0.1.0

@@ -6,7 +6,7 @@ const base = process.env.SITE_BASE ?? '/';
 
 export default defineConfig({
   title: 'Samsa',
-  description: 'A Kafka broker for your tests, your laptop and small production clusters.',
+  description: 'A drop-in Kafka broker that finds the bugs in your application.',
   base,
   outDir: 'dist',
   head: [['link', { rel: 'icon', href: `${base}icon.svg` }]],

@@ -8,7 +8,7 @@
   <version>0-SNAPSHOT</version>
 
   <name>Samsa for JUnit</name>
-  <description>A Kafka broker or cluster for JUnit and Spring Boot tests, without Docker.</description>
+  <description>A drop-in Kafka broker that finds the bugs in your application. For JUnit and Spring Boot tests, without Docker.</description>
   <url>https://repository.invalid</url>
   <licenses>
     <license>

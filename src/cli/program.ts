@@ -76,9 +76,7 @@ export function withDefaultCommand(args: readonly string[]): string[] {
  */
 export async function createProgram(args: readonly string[]): Promise<CommandType> {
   const program = new Command('samsa')
-    .description(
-      `A Kafka broker, compatible with the Apache Kafka protocol, file formats and KRaft.\n\n${PLAIN_OR_START}`,
-    )
+    .description(`${packageJson.description}\n\n${PLAIN_OR_START}`)
     .version(packageJson.version)
     .showHelpAfterError('See --help for usage.')
     .exitOverride();
