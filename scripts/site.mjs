@@ -1,12 +1,13 @@
 /**
  * `npm run docs:build` builds the website into `.cache/site/dist`, and `npm run docs:preview` also serves it. Set
- * `SITE_BASE=/samsa/` if the site is not at the root of its host. See ADR 0110.
+ * `SITE_URL` to the address at which it will be published. See ADR 0110.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ensureInstalled, root } from './bootstrap.mjs';
 import { installed } from './release/install.mjs';
+import { manifest, repositoryUrl } from './release/manifest.mjs';
 import { collectPages } from './site/pages.mjs';
 import { apiReference, cliReference, httpReference } from './site/references.mjs';
 
@@ -26,6 +27,9 @@ for (const [path, content] of files) {
   writeFileSync(join(site, path), content);
 }
 cpSync(join(root, 'docs', 'README.md'), join(site, 'contents.txt'));
+const project = { description: manifest.description, repository: repositoryUrl() };
+writeFileSync(join(site, 'project.json'), JSON.stringify(project));
+cpSync(join(root, 'docs', 'console', 'messages.png'), join(site, 'public', 'preview.png'));
 cpSync(join(root, 'console', 'icon.svg'), join(site, 'public', 'icon.svg'));
 cpSync(join(tools, 'mermaid', 'dist', 'mermaid.min.js'), join(site, 'public', 'mermaid.min.js'));
 run(join(tools, 'typedoc', 'bin', 'typedoc'), '--options', apiReference(site));

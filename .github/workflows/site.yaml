@@ -35,7 +35,7 @@ jobs:
         uses: actions/configure-pages@v5
       - run: npm run docs:build
         env:
-          SITE_BASE: ${{ steps.pages.outputs.base_path }}/
+          SITE_URL: ${{ steps.pages.outputs.base_url }}
       - uses: actions/upload-pages-artifact@v4
         with: { path: .cache/site/dist }
       - id: deployment

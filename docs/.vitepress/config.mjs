@@ -2,14 +2,27 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 
-const base = process.env.SITE_BASE ?? '/';
+const { description, repository } = JSON.parse(readFileSync('project.json', 'utf8'));
+/** Link previews need absolute URLs. The default is that of `npm run docs:preview`. */
+const site = new URL((process.env.SITE_URL ?? 'http://localhost:4173').replace(/\/?$/, '/'));
+const base = site.pathname;
 
 export default defineConfig({
   title: 'Samsa',
-  description: 'A drop-in Kafka broker that finds the bugs in your application.',
+  description,
   base,
   outDir: 'dist',
   head: [['link', { rel: 'icon', href: `${base}icon.svg` }]],
+  transformHead: ({ page, title }) => [
+    ...Object.entries({
+      'og:type': 'website',
+      'og:title': title,
+      'og:description': description,
+      'og:url': site + page.replace(/(?<=^|\/)index\.md$/, '').replace(/\.md$/, '.html'),
+      'og:image': `${site}preview.png`,
+    }).map(([property, content]) => ['meta', { property, content }]),
+    ['meta', { name: 'twitter:card', content: 'summary_large_image' }],
+  ],
   // The docs link to a broker on the reader's machine.
   ignoreDeadLinks: 'localhostLinks',
   markdown: {
@@ -26,8 +39,9 @@ export default defineConfig({
       markdown.renderer.rules.code_inline = (...args) => inlineCode(...args).replace('<code', '<code v-pre');
     },
   },
-  // These pages are not in the sidebar, so VitePress would offer the first page of the site as their next page.
   transformPageData({ relativePath, frontmatter }) {
+    if (repository) frontmatter.hero?.actions.push({ text: 'GitHub', link: repository, theme: 'alt' });
+    // These pages are not in the sidebar, so VitePress would offer the first page of the site as their next page.
     if (/^(adr|source|reference\/api)\/(?!index\.md)/.test(relativePath)) frontmatter.next = false;
   },
   // The search index is one large chunk, which is loaded on first use.
@@ -39,6 +53,7 @@ export default defineConfig({
       { text: 'Guides', link: '/testing' },
       { text: 'Reference', link: '/configuration' },
       { text: 'Changelog', link: '/changelog' },
+      ...(repository ? [{ text: 'GitHub', link: repository }] : []),
     ],
     sidebar: sidebarOf(readFileSync('contents.txt', 'utf8')),
     outline: [2, 3],

@@ -5,9 +5,10 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../bootstrap.mjs';
+import { manifest, repositoryUrl } from './manifest.mjs';
 import { fileNameOf, targets } from './targets.mjs';
 
-const { version, repository } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const { version } = manifest;
 /** The placeholder URL in the checked-in POM, which is replaced during the build. */
 const PLACEHOLDER_URL = 'https://repository.invalid';
 
@@ -19,7 +20,7 @@ export function buildJvm(maven, out) {
   const source = join(root, 'integrations', 'jvm');
   const work = mkdtempSync(join(tmpdir(), 'samsa-jvm-'));
   try {
-    const url = repositoryUrl();
+    const url = repositoryUrl() ?? PLACEHOLDER_URL;
     const resources = join(work, 'src', 'main', 'resources');
     cpSync(join(source, 'src', 'main'), join(work, 'src', 'main'), { recursive: true });
     cpSync(join(root, 'LICENSE'), join(resources, 'META-INF', 'LICENSE'));
@@ -61,10 +62,4 @@ export function pinExecutables(directory, url, resources) {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'release.properties'), `${lines.join('\n')}\n`);
   return names.filter((name) => !present.includes(name));
-}
-
-function repositoryUrl() {
-  const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
-  if (GITHUB_SERVER_URL && GITHUB_REPOSITORY) return `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
-  return /https:\/\/.+?(?=(\.git)?$)/.exec(repository?.url ?? repository ?? '')?.[0] ?? PLACEHOLDER_URL;
 }

@@ -7,11 +7,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { root } from '../bootstrap.mjs';
 import { installed } from './install.mjs';
+import { manifest } from './manifest.mjs';
 import { targetNamed } from './targets.mjs';
 
 /** @typedef {{ name: string, files: Map<string, Buffer> }} Program */
 
-export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+export const { version } = manifest;
 
 /**
  * Files left out of the executable: type declarations, CommonJS entry points, browser builds, and musl builds (the

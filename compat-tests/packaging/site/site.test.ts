@@ -22,6 +22,12 @@ const TYPES: Record<string, string> = {
   '.css': 'text/css',
   '.svg': 'image/svg+xml',
 };
+/** The variables that the Site workflow has. */
+const WORKFLOW = {
+  SITE_URL: 'https://samsa.example',
+  GITHUB_SERVER_URL: 'https://github.com',
+  GITHUB_REPOSITORY: 'Gregor/samsa',
+};
 /** Maps each search query to the page that should appear among its top results. */
 const SEARCHES = {
   'graceful shutdown': 'operations',
@@ -61,7 +67,7 @@ const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 let pages: string[];
 
 beforeAll(() => {
-  if (!built) run(process.execPath, [join(root, 'scripts', 'site.mjs')]);
+  if (!built) run(process.execPath, [join(root, 'scripts', 'site.mjs')], { env: { ...process.env, ...WORKFLOW } });
   pages = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.html'));
 });
 afterAll(closeBrowser);
@@ -83,6 +89,19 @@ test('no link, anchor or image reference is broken', () => {
   assert.ok(pages.length > 100);
   assert.deepEqual([...new Set(dead)], []);
 });
+
+test('the home page has the install command, a link to the repository, and a link preview', () =>
+  onPage(url, async (page) => {
+    const content = page.locator('.VPHome');
+    assert.match(await content.innerText(), /npm install --save-dev samsa-kafka/);
+    const link = content.getByRole('link', { name: 'GitHub' });
+    assert.equal(await link.getAttribute('href'), 'https://github.com/Gregor/samsa');
+    const preview = (name: string) => page.locator(`meta[property="og:${name}"]`).getAttribute('content');
+    assert.match(String(await preview('title')), /^Samsa.*drop-in Kafka broker/);
+    assert.equal(await preview('url'), 'https://samsa.example/');
+    assert.equal(await preview('image'), 'https://samsa.example/preview.png');
+    assert.ok(existsSync(fileOf('/preview.png')));
+  }));
 
 for (const [query, wanted] of Object.entries(SEARCHES)) {
   test(`a search for "${query}" has ${wanted} in its first three results`, () =>
