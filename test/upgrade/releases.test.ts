@@ -1,0 +1,91 @@
+/**
+ * Opens the data directory and the backup that each release has written, as docs/versions.md promises. If a test here
+ * fails, users could not upgrade: change the code, and not the recording.
+ */
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { temporaryDirectory } from '../admin/backup/support.ts';
+import { cli } from '../cli/commands/support.ts';
+import { startTestBroker } from '../support/test-broker.ts';
+import { DAY_MS, load, machineIn, RECORDINGS, segmentOf, settingsFor, unpack } from './recording.ts';
+
+/** Starts a broker whose clock begins at `timeMs`, so that nothing depends on today's date. */
+async function start(root: string, timeMs: number) {
+  const shiftMs = timeMs - Date.now();
+  const clock = Object.assign(new SystemClock(), { now: () => Date.now() + shiftMs });
+  const log: string[] = [];
+  const { port, stop } = await startTestBroker(settingsFor(root), join(root, 'data'), log, { clock });
+  const samsa = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await cli(port, args);
+    expect(code, stderr).toBe(0);
+    return stdout;
+  };
+  const read = (topic: string, format = '%o:%s ') =>
+    samsa('consume', topic, '--isolation', 'read_committed', '-e', '-f', format);
+  const health = async () => (await cli(port, ['cluster'])).stdout;
+  return { root, timeMs, port, stop, log, samsa, read, health };
+}
+
+async function expectApplicationData(broker: Awaited<ReturnType<typeof start>>): Promise<void> {
+  const { port, samsa, read } = broker;
+  await cli(port, ['produce', 'orders', '-K', ':'], { stdin: 'eve:rice\n' });
+  // Offsets 1 to 3 hold a commit marker, an aborted record and its marker.
+  expect(await read('orders', '%o:%k=%s(%h) ')).toBe('0:ada=tea(source=shop) 4:bob=milk() 5:eve=rice() ');
+  expect(await samsa('topic', 'describe', 'orders', '--json')).toContain('7776000000');
+  expect(await samsa('group', 'describe', 'billing')).toMatch(/orders +0 +1 +6 /);
+  expect(await read('prices')).toBe('0:{"cents":250} ');
+  expect(await samsa('schema', 'show', 'prices-value@1')).toContain('"Price"');
+  expect(await samsa('queue', 'dead-letters', 'emails')).toContain('no such address');
+
+  expect(await read('reminders')).toBe('0:"delivered" ');
+  await broker.stop();
+  const later = await start(broker.root, broker.timeMs + DAY_MS / 2);
+  await expect.poll(() => later.read('reminders')).toBe('0:"delivered" 1:"pending" ');
+}
+
+describe.each(readdirSync(RECORDINGS))('%s', (name) => {
+  const recording = load(name);
+  const unpacked = (...without: string[]): string => {
+    const root = temporaryDirectory();
+    unpack(recording, root);
+    for (const path of without) rmSync(join(root, path), { recursive: true });
+    return root;
+  };
+
+  test('the data directory keeps its records, offsets, schemas, delayed messages, mirror and losses', async () => {
+    const broker = await start(unpacked(), recording.timeMs);
+    for (const topic of ['durable', 'segments', 'tiered', 'mirrored']) {
+      expect(await broker.read(topic), topic).toBe('0:one 1:two 2:three ');
+    }
+    expect(await broker.read('large', '%S ')).toBe('600000 600000 ');
+    expect((await cli(broker.port, ['mirror', 'status', 'old'])).stdout).toContain('127.0.0.1:1092');
+    const health = await broker.health();
+    expect(health).toMatch(/✗.*hole-0/);
+    expect(health).toMatch(/✗.*salvaged-0/);
+    expect(health).not.toMatch(/segments-0|prices-0|durable-0/);
+    await expectApplicationData(broker);
+  });
+
+  test('the manifest, the inventory and the saved time reveal what happened while the broker was down', async () => {
+    const root = unpacked(segmentOf('segments', 1), 'data/prices-0');
+    const broker = await start(root, recording.timeMs + 30 * DAY_MS);
+    const health = await broker.health();
+    expect(health).toMatch(/✗.*segments-0/);
+    expect(health).toMatch(/✗.*prices-0/);
+    expect(broker.log.join('\n')).toMatch(/advanced since this broker last ran by 720\.\d hours/);
+  });
+
+  test('the backup is restored to an empty broker', async () => {
+    const root = unpacked('data');
+    const broker = await start(root, recording.timeMs);
+    await broker.samsa('backup', 'verify', join(root, 'backup'));
+    await broker.samsa('restore', '--from', join(root, 'backup'));
+    await expectApplicationData(broker);
+  });
+
+  test('a machine remembers its address', async () => {
+    expect(await machineIn(unpacked())).toMatchObject({ number: 1, host: 'one.example' });
+  });
+});
