@@ -709,6 +709,11 @@ const packaging: Suites = {
     tier: 'nightly',
     files: ['packaging/platforms/platforms.test.ts'],
   },
+  'release-checks': {
+    does: 'the checks that block a release: the audit, against a stub registry, and the test of the installed package',
+    tier: 'nightly',
+    files: ['packaging/release-checks.test.ts'],
+  },
   site: {
     does: 'builds the website, and checks its links, search and accessibility in Chromium',
     tier: 'nightly',

@@ -1,6 +1,6 @@
 /** Runs the script behind `npm version` and the release workflow's version check, on a copy of the files that it edits. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
@@ -14,15 +14,19 @@ const run = (...args: string[]) =>
   spawnSync(process.execPath, [join(root, 'scripts', 'release', 'version.mjs'), ...args], { cwd, encoding: 'utf8' });
 const refusal = (words: string) => ({ status: 1, stderr: expect.stringContaining(words) });
 
-beforeEach(() => {
-  cwd = mkdtempSync(join(tmpdir(), 'samsa-version-'));
-  const filter = (path: string): boolean => !['node_modules', 'adr', 'src', 'target'].includes(basename(path));
-  for (const path of ['README.md', 'SECURITY.md', 'docs', 'deploy/chart', 'integrations']) {
-    cpSync(join(root, path), join(cwd, path), { recursive: true, filter });
-  }
-  writeFileSync(join(cwd, 'package.json'), '{ "version": "7.8.9" }');
+function prepare(version: string, optionalRegistries: object): void {
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ version, optionalRegistries }));
   writeChangelog('## Unreleased');
   expect(run('prepare', 'git@github.com:Gregor/samsa.git')).toMatchObject({ status: 0, stderr: '' });
+}
+
+beforeEach(() => {
+  cwd = mkdtempSync(join(tmpdir(), 'samsa-version-'));
+  const filter = (path: string): boolean => !['node_modules', 'adr', 'target', '.venv'].includes(basename(path));
+  for (const path of ['README.md', 'SECURITY.md', 'docs', 'deploy', 'integrations']) {
+    cpSync(join(root, path), join(cwd, path), { recursive: true, filter });
+  }
+  prepare('7.8.9', {});
   return () => rmSync(cwd, { recursive: true });
 });
 
@@ -42,9 +46,29 @@ test('the check refuses another tag, another repository, and a changelog without
 });
 
 test.skipIf('repository' in packageJson)('the first release replaces the build steps with install commands', () => {
+  prepare('7.8.10', { pypi: true, maven: true });
   const quickStarts = ['node', 'python', 'java', 'docker'].map((name) => `docs/quick-start-${name}.md`);
-  for (const page of ['README.md', 'docs/quick-start.md', 'docs/kubernetes.md', ...quickStarts]) {
+  for (const page of ['README.md', 'docs/quick-start.md', 'docs/index.md', 'docs/kubernetes.md', ...quickStarts]) {
     expect(read(page), page).not.toMatch(/not published|npm pack |npm run release|docker build|the clone/);
   }
   expect(read('deploy/chart/values.yaml')).toContain('repository: ghcr.io/gregor/samsa\n');
+});
+
+test.skipIf('repository' in packageJson)('guides and recipes name the published image and jar', () => {
+  const guides = readdirSync(join(cwd, 'docs'), { recursive: true, encoding: 'utf8' });
+  for (const path of guides.filter((name) => /\.(md|yaml|xml|kts)$/.test(name))) {
+    expect(read(`docs/${path}`), path).not.toMatch(/\[build the image|image: samsa|docker tag samsa|dev\.samsa[<:]/i);
+  }
+  expect(read('docs/quick-start-docker.md')).toMatch(/run -d --name samsa .* ghcr.io\/gregor\/samsa\n/);
+  for (const recipe of ['go/greetings_test.go', 'python/test_greetings.py', 'java/src/test/java/GreetingsTest.java']) {
+    expect(read(`docs/recipes/testcontainers-${recipe}`)).toContain('"ghcr.io/gregor/samsa"');
+  }
+  expect(read('docs/testcontainers.md')).toContain("'ghcr.io/gregor/samsa-testcontainers:8.0.0'");
+});
+
+test.skipIf('repository' in packageJson)('a quick start uses an optional registry only once it is enabled', () => {
+  expect(read('docs/quick-start-python.md') + read('docs/installing.md')).not.toContain('pip install samsa-kafka');
+  prepare('7.8.10', { pypi: true });
+  expect(read('docs/quick-start-python.md')).toContain('pip install samsa-kafka');
+  expect(read('docs/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');
 });

@@ -16,9 +16,10 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
-      - name: Audit the runtime dependencies
-        run: npm audit --omit=dev
-      - name: Audit the bundled libraries and the development tools
+      - name: Audit what Samsa ships
+        run: node scripts/run.mjs scripts/release/audit.mjs
+      - name: Report on the development tools
+        continue-on-error: ${{ github.event_name != 'schedule' }}
         run: npm audit --audit-level=moderate
       - name: Audit the latest release
         if: ${{ !cancelled() && github.event_name == 'schedule' }}
@@ -26,5 +27,5 @@ jobs:
           tag=$(git tag --list 'v*' --sort=-version:refname | head -n 1)
           if [ -n "$tag" ]; then
             git checkout --quiet "$tag"
-            npm audit --audit-level=moderate
+            node scripts/run.mjs scripts/release/audit.mjs
           fi

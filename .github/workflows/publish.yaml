@@ -19,9 +19,13 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
+    outputs:
+      registries: ${{ steps.manifest.outputs.registries }}
     steps:
       - run: gh release download "$GITHUB_REF_NAME" --pattern '*.tgz' --pattern '*.whl' --pattern '*.tar' --pattern 'samsa-junit-*'
       - run: for file in samsa*; do gh attestation verify "$file" --repo "$GH_REPO" --source-digest "$GITHUB_SHA"; done
+      - id: manifest
+        run: tar -xOf samsa-kafka-*.tgz package/package.json | jq --raw-output '"registries=\(.optionalRegistries)"' >> "$GITHUB_OUTPUT"
       - uses: actions/upload-artifact@v4
         with: { name: verified, path: samsa* }
 
@@ -35,12 +39,12 @@ jobs:
         with: { name: verified }
       - uses: actions/setup-node@v5
         with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
-      # npm tries trusted publishing first. That can only be set up for an existing package, so the first release needs the token.
+      # This workflow is the package's trusted publisher, so it needs no token.
       - run: npm publish "./samsa-kafka-${GITHUB_REF_NAME#v}.tgz" --provenance --access public
-        env: { NODE_AUTH_TOKEN: '${{ secrets.NPM_TOKEN }}' }
 
   pypi:
     name: PyPI
+    if: fromJSON(needs.verify.outputs.registries).pypi
     needs: verify
     runs-on: ubuntu-24.04
     permissions:
@@ -91,6 +95,7 @@ jobs:
 
   maven:
     name: Maven Central
+    if: fromJSON(needs.verify.outputs.registries).maven
     needs: verify
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -1,8 +1,12 @@
 # For a tag vX.Y.Z: tests, builds all artefacts, and attaches them to a draft of a release. A person publishes it (CONTRIBUTING.md).
+# Started by hand, it is a rehearsal, which builds and checks the same files, and publishes nothing.
 name: Release
 on:
   push:
     tags: ['v*']
+  workflow_dispatch:
+    inputs:
+      version: { description: 'The version to rehearse, as X.Y.Z', type: string, required: true }
 permissions:
   contents: read
 jobs:
@@ -13,22 +17,50 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
-      - run: node scripts/release/version.mjs check "$GITHUB_REF_NAME" "$GITHUB_REPOSITORY"
+      - uses: ./.github/actions/rehearse
+        with: { version: '${{ inputs.version }}' }
+      - run: node scripts/release/version.mjs check "$TAG" "$GITHUB_REPOSITORY"
+        env:
+          TAG: ${{ inputs.version && format('v{0}', inputs.version) || github.ref_name }}
 
   ci:
     needs: version
     uses: ./.github/workflows/ci.yaml
+    with: { version: '${{ inputs.version }}' }
+
+  # No other job needs this one, so it cannot block or delay the release.
+  platforms:
+    needs: version
+    uses: ./.github/workflows/platforms.yaml
+
+  package:
+    name: Build the npm package, the chart and the site
+    needs: version
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - uses: ./.github/actions/rehearse
+        with: { version: '${{ inputs.version }}' }
+      - uses: azure/setup-helm@v4
+        with: { version: v4.2.0 }
+      - run: npm run release -- package chart
+      - run: npm publish ./release/samsa-kafka-*.tgz --dry-run
+      - run: npm run docs:build
+      - uses: actions/upload-artifact@v4
+        with: { name: package, path: release/samsa* }
 
   # Each single file and its wheel are built and tested on their own system. macOS signs its file there.
   build:
     name: Build ${{ matrix.file }}
-    needs: version
+    needs: package
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         include:
-          - { runner: ubuntu-24.04, file: samsa-linux-x64, parts: package chart image python-linux-x64 }
+          - { runner: ubuntu-24.04, file: samsa-linux-x64, parts: image python-linux-x64 }
           - { runner: ubuntu-24.04-arm, file: samsa-linux-arm64, parts: image python-linux-arm64 }
           - { runner: macos-15, file: samsa-macos-arm64, parts: python-macos-arm64 }
           - { runner: windows-2025, file: samsa-windows-x64.exe, parts: python-windows-x64 }
@@ -39,19 +71,26 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
+      - uses: ./.github/actions/rehearse
+        with: { version: '${{ inputs.version }}' }
       - uses: actions/setup-python@v6
         with: { python-version: '3.13' }
-      - if: contains(matrix.parts, 'chart')
-        uses: azure/setup-helm@v4
-        with: { version: v4.2.0 }
       - if: contains(matrix.parts, 'image')
         run: sudo apt-get update && sudo apt-get install --yes buildah
       - run: npm run release -- ${{ matrix.parts }}
       - name: Test the executable
         run: node scripts/release/try.mjs release/${{ matrix.file }}
-      - name: Test the wheel
+      - uses: actions/download-artifact@v5
+        with: { name: package, path: .cache/package }
+      - name: Test the installed npm package
+        run: node scripts/release/try-package.mjs .cache/package/samsa-kafka-*.tgz
+      - name: Test the installed wheel
+        run: python -m pip install release/*.whl && python scripts/release/try-wheel.py
+      - name: Run the Python tests, which block only where they have passed before
+        continue-on-error: ${{ matrix.file != 'samsa-linux-x64' }}
+        timeout-minutes: 15
         run: |
-          python -m pip install release/*.whl -r compat-tests/packaging/python/requirements.txt -r compat-tests/clients/librdkafka/requirements.txt
+          python -m pip install -r compat-tests/packaging/python/requirements.txt -r compat-tests/clients/librdkafka/requirements.txt
           python -m pytest -o samsa_timeout=120 integrations/python/tests/test_broker.py integrations/python/tests/test_plugin.py
       - uses: actions/upload-artifact@v4
         with: { name: '${{ matrix.file }}', path: release/samsa* }
@@ -65,6 +104,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
+      - uses: ./.github/actions/rehearse
+        with: { version: '${{ inputs.version }}' }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17 }
       - uses: actions/download-artifact@v5
@@ -82,6 +123,7 @@ jobs:
 
   draft:
     name: Draft the release
+    if: github.event_name == 'push'
     needs: [ci, build, jvm]
     runs-on: ubuntu-24.04
     permissions:

@@ -4,10 +4,11 @@
  */
 
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, inject } from 'vitest';
 import type { TestProject } from 'vitest/node';
+import { root } from '../../scripts/project.mjs';
 import { onExit, temporaryDirectory } from './cleanup.ts';
 import { exec, outputOf } from './commands.ts';
 import { aptInstall, run } from './install.ts';
@@ -152,7 +153,12 @@ export async function withHealthChecks(work: Promise<unknown>): Promise<void> {
 /** Serves the Docker API to this process and its children, on a socket in `directory`. */
 export async function serveDockerApi(directory: string): Promise<void> {
   // The Docker API looks for an image without a registry name under Docker Hub's name.
-  await podman('tag', IMAGE, 'docker.io/library/samsa:latest');
+  const names = ['docker.io/library/samsa'];
+  // After the first release, the recipes name the published image. They must still run this commit.
+  names.push(
+    ...(/ghcr\.io\/\S+\/samsa$/m.exec(readFileSync(join(root, 'deploy', 'chart', 'values.yaml'), 'utf8')) ?? []),
+  );
+  await podman('tag', IMAGE, ...names.flatMap((name) => [`${name}:latest`, `${name}-testcontainers:8.0.0`]));
   const socket = join(directory, 'docker.sock');
   process.env.DOCKER_HOST = `unix://${socket}`;
   spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();

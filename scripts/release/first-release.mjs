@@ -1,6 +1,6 @@
 /**
  * Until the first release, the docs build everything from a clone, and no file knows the repository's owner. These
- * edits replace the build steps with install commands. Delete this file and its test after that release.
+ * edits replace the build steps with install commands. Delete this file and its tests once all registries are in use.
  */
 
 /** The sentence that says that Samsa is not published. */
@@ -13,27 +13,40 @@ const shell = (...lines) => ['```sh', ...lines, '```'].join('\n');
 
 /** @typedef {[path: string, pattern: RegExp, replacement: string]} Edit */
 
+/** @param {string} repository */
+function namesOf(repository) {
+  const [account = '', name] = repository.split('/');
+  const owner = account.toLowerCase();
+  // Maven Central grants this namespace to a GitHub account, whereas `dev.samsa` needs the domain samsa.dev.
+  const group = `io.github.${owner}`;
+  return { url: `https://github.com/${repository}`, owner, name, group, image: `ghcr.io/${owner}/samsa` };
+}
+
+/**
+ * Replaces the names of the locally built image and jar in a guide or an example.
+ * @param {string} text
+ * @param {string} repository
+ */
+export function withPublishedNames(text, repository) {
+  const { image, group } = namesOf(repository);
+  return text
+    .replace(/(?<=<groupId>)dev\.samsa|dev\.samsa(?=:samsa-junit)/g, group)
+    .replace(/(?<=image: |`image:` to `)samsa(?=[\s`])/g, image)
+    .replace(/^(docker run (?:(?!ghcr\.io).)*?(?<!--name) )samsa(?=\s)/gm, `$1${image}`)
+    .replace(/(?<=(?:DockerImageName\.parse\(|KafkaContainer\(|kafka\.Run\(.*)["'])samsa/g, image);
+}
+
 /**
  * @param {string} repository
  * @returns {Edit[]}
  */
 export function firstReleaseEdits(repository) {
-  const url = `https://github.com/${repository}`;
-  const [account = '', name] = repository.split('/');
-  const owner = account.toLowerCase();
-  const image = `ghcr.io/${owner}/samsa`;
+  const { url, owner, name, image } = namesOf(repository);
   const chart = `oci://ghcr.io/${owner}/charts/samsa`;
   const site = `https://${owner}.github.io/${name}/`;
-  const pull = [`docker pull ${image}`, `docker tag ${image} samsa`];
-  const withGroupId = [
-    ...['integrations/jvm/pom.xml', 'integrations/jvm/README.md'],
-    ...['docs/quick-start-java.md', 'docs/recipes/spring-boot/pom.xml'],
-  ];
   return [
     ['deploy/chart/values.yaml', /(?<=repository: )samsa$/m, image],
     ['deploy/chart/alerts.yaml', /(?<=runbook_url: )docs\//g, `${url}/blob/main/docs/`],
-    // Maven Central grants this namespace to a GitHub account, whereas `dev.samsa` needs the domain samsa.dev.
-    ...withGroupId.map(/** @returns {Edit} */ (path) => [path, /(?<=<groupId>)dev\.samsa/g, `io.github.${owner}`]),
     ['SECURITY.md', /OWNER\/samsa/, repository],
     [
       'integrations/python/pyproject.toml',
@@ -64,7 +77,14 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
       'Run `npm install kafkajs`, and save this example',
     ],
     ['docs/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
-    ['docs/testcontainers.md', /build(?= the image)/, 'pull'],
+    ['docs/index.md', /^Samsa is not published yet.*, you only/m, 'You only'],
+    ['docs/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
+    ['docs/testcontainers.md', / First \[build the image\]\S+/, ''],
+    [
+      'docs/testcontainers.md',
+      /Give the same image\s+a name .*/,
+      'The same image\nis also published under a name that they accept:',
+    ],
     [
       'docs/installing.md',
       UNPUBLISHED,
@@ -72,9 +92,9 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
 | --- | --- |
 | The \`samsa\` command | \`npm install --global samsa-kafka\`, or [download an executable](${url}/releases/latest) |
 | A broker in Node tests | \`npm install --save-dev samsa-kafka\` |
-| A broker in Python tests | \`pip install samsa-kafka\` |
-| A broker in JUnit tests | \`io.github.${owner}:samsa-junit\` from Maven Central |
-| The image | \`${pull.join(' && ')}\` |
+| A broker in Python tests | See [Test in Python](quick-start-python.md#install) |
+| A broker in JUnit tests | See [Test in Java](quick-start-java.md#install) |
+| The image | \`docker pull ${image}\` |
 | The Helm chart | \`helm install samsa ${chart}\` |
 
 You can also start from the source.`,
@@ -90,30 +110,42 @@ You can also start from the source.`,
         'npm install --save-dev vitest samsa-kafka',
       ),
     ],
-    [
-      'docs/quick-start-python.md',
-      INSTALL_SECTION,
-      `You need Python 3.10 or later. In a new directory, run:
-
-${shell('python3 -m venv .venv', 'source .venv/bin/activate', 'pip install samsa-kafka pytest confluent-kafka')}`,
-    ],
-    [
-      'docs/quick-start-java.md',
-      INSTALL_SECTION,
-      `You need Java 17 or later and Maven. The extension downloads the broker on first use. To get the example, run:
-
-${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`,
-    ],
+    ['docs/quick-start-docker.md', /^.*\n\n```sh\ndocker build .*/m, '```sh'],
     [
       'docs/quick-start-docker.md',
-      /^.*\n\n```sh\ndocker build .*/m,
-      `Pull the image, give it the short name that these guides use, and run it:\n\n\`\`\`sh\n${pull.join('\n')}`,
+      /:\n\n```sh\ndocker compose -f \S+/,
+      '. Save it as `compose.yaml`, and run:\n\n```sh\ndocker compose',
     ],
+    ['deploy/kubernetes.yaml', /^# +docker build .*\n/m, ''],
     ['docs/kubernetes.md', /^docker build .*\n| --set image\.repository=REGISTRY\/samsa/gm, ''],
     ['docs/kubernetes.md', /\. From a \[clone\].*/, ':'],
     ['docs/kubernetes.md', /(?<=^helm install samsa )deploy\/chart/gm, chart],
     ['docs/kubernetes.md', /(?<=^helm upgrade samsa )deploy\/chart/gm, `${chart} --version INSTALLED_VERSION`],
     ['docs/recipes.md', /PATH\/samsa-kafka-\S+\.tgz/g, 'samsa-kafka'],
+    ['docs/recipes.md', /\[Build\](\S+) the image or package/, '[Install]$1 the package'],
+    ['docs/recipes.md', / Push the image to a registry[^.]*\./, ''],
     ['docs/recipes/github-actions.yaml', /# Where you have pushed.*\n.*/, `image: ${image}:latest`],
   ];
+}
+
+/**
+ * PyPI and Maven Central may be added in any release. Until then, their quick starts build from a clone, because
+ * the name on PyPI could belong to someone else.
+ * @param {string} repository
+ * @param {{ pypi?: boolean, maven?: boolean }} registries
+ * @returns {Edit[]}
+ */
+export function optionalRegistryEdits(repository, { pypi, maven }) {
+  const { url, name } = namesOf(repository);
+  const python = `You need Python 3.10 or later. In a new directory, run:
+
+${shell('python3 -m venv .venv', 'source .venv/bin/activate', 'pip install samsa-kafka pytest confluent-kafka')}`;
+  const java = `You need Java 17 or later and Maven. The extension downloads the broker on first use. To get the example, run:
+
+${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`;
+  /** @type {Edit[]} */
+  const edits = [];
+  if (pypi) edits.push(['docs/quick-start-python.md', INSTALL_SECTION, python]);
+  if (maven) edits.push(['docs/quick-start-java.md', INSTALL_SECTION, java]);
+  return edits;
 }

@@ -37,5 +37,6 @@ try {
 } finally {
   broker.kill();
   await ended;
-  rmSync(cwd, { recursive: true, force: true });
+  // Windows may keep the files of a killed process locked for a moment.
+  rmSync(cwd, { recursive: true, force: true, maxRetries: 10 });
 }

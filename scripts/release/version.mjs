@@ -7,9 +7,10 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stop } from '../project.mjs';
-import { firstReleaseEdits, UNPUBLISHED } from './first-release.mjs';
+import { firstReleaseEdits, optionalRegistryEdits, UNPUBLISHED, withPublishedNames } from './first-release.mjs';
 
-const VERSION_IN_EXAMPLE = /(?<=samsa-(?:kafka|junit)-|\/samsa:|samsa-junit<\/artifactId>\s*<version>)\d+\.\d+\.\d+/g;
+const VERSION_IN_EXAMPLE =
+  /(?<=samsa-(?:kafka|junit)[-:]|\/samsa:|samsa-junit<\/artifactId>\s*<version>)\d+\.\d+\.\d+/g;
 
 /** @param {string} path */
 const read = (path) => readFileSync(path, 'utf8');
@@ -29,15 +30,23 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
   if (repository === undefined) stop('the remote origin must be the GitHub repository that publishes the release.');
   if (!/unreleased$/i.test(heading)) stop('CHANGELOG.md must start with a section "## Unreleased".');
   const examples = [
-    ...readdirSync('docs').flatMap((name) => (name.endsWith('.md') ? `docs/${name}` : [])),
-    ...['README.md', 'docs/recipes/spring-boot/pom.xml', 'integrations/jvm/README.md'],
+    'README.md',
+    'deploy/kubernetes.yaml',
+    'integrations/jvm/README.md',
+    'integrations/jvm/pom.xml',
+    ...['docs'].flatMap(examplesIn),
   ];
-  const files = new Map(examples.map((path) => [path, read(path).replace(VERSION_IN_EXAMPLE, version)]));
+  const files = new Map(
+    examples.map((path) => [path, withPublishedNames(read(path), repository).replace(VERSION_IN_EXAMPLE, version)]),
+  );
   /** @type {import('./first-release.mjs').Edit[]} */
   const edits = [
     ['CHANGELOG.md', /^## .*/m, `## ${version} - ${new Date().toISOString().slice(0, 10)}`],
     ['deploy/chart/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gm, version],
     ...(UNPUBLISHED.test(read('README.md')) ? firstReleaseEdits(repository) : []),
+    ...optionalRegistryEdits(repository, manifest.optionalRegistries).filter(([path]) =>
+      read(path).includes('npm run release'),
+    ),
   ];
   for (const [path, pattern, replacement] of edits) {
     const text = files.get(path) ?? read(path);
@@ -48,6 +57,19 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
   manifest.repository = { type: 'git', url: gitUrlOf(repository) };
   files.set('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
   for (const [path, text] of files) writeFileSync(path, text);
+}
+
+/**
+ * Lists the guides and the source files of examples. Decision records are history, so they keep their text.
+ * @param {string} directory
+ * @returns {string[]}
+ */
+function examplesIn(directory) {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const path = `${directory}/${entry.name}`;
+    if (entry.isDirectory()) return /^(adr|node_modules|target|build|\..*)$/.test(entry.name) ? [] : examplesIn(path);
+    return /\.(md|yaml|xml|gradle|kts|java|go|py|mjs)$/.test(path) ? [path] : [];
+  });
 }
 
 /**

@@ -42,7 +42,6 @@ beforeAll(async () => {
   // assume that the container engine runs outside that container.
   process.env.TESTCONTAINERS_CONNECTION_MODE = 'docker_host';
   await serveDockerApi(directory);
-  await podman('tag', IMAGE, 'docker.io/library/samsa-testcontainers:8.0.0');
 });
 afterEach(() => removeContainers());
 
