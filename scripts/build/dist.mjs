@@ -6,7 +6,7 @@
  * in `devDependencies` are copied to `dist/libraries/` if the code imports them (ADR 0049).
  */
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildConsole } from '../build-console.mjs';
 import { refreshIndexes } from '../indexes.mjs';
@@ -56,27 +56,42 @@ const startApart = {
 };
 
 /**
- * Prevents esbuild from moving a module out of the broker's chunks just because lazily loaded code also uses it. Each
- * `import()` of such code goes through a wrapper that imports the whole broker. This has no runtime cost, because the
- * broker is already loaded by then.
- * @type {Plugin}
+ * Keeps the number of chunks low. esbuild makes a chunk for each combination of entry points that share a module, and
+ * counts each `import()` as an entry point. This plugin sends an `import()` through a wrapper that also imports a larger
+ * module, its base, so that the lazily loaded code splits nothing off the base. That is free if the base is already
+ * loaded.
+ * @param {[target: RegExp, base: string | null][]} bases the first entry that matches the imported file applies
+ * @returns {Plugin}
  */
-const intoBroker = {
-  name: 'into-broker',
+const onTopOf = (bases) => ({
+  name: 'on-top-of',
   setup(build) {
-    const broker = join(root, 'src', 'broker', 'node', 'broker.ts');
-    const runsWithoutBroker = /^(protocol|src.(admin|broker.config|client|common))\b/;
-    build.onResolve({ filter: /^\.\.?\// }, ({ kind, path, importer, resolveDir }) => {
-      const target = join(resolveDir, path);
-      if (kind !== 'dynamic-import' || target === broker || runsWithoutBroker.test(relative(root, importer))) return;
-      return { path: relative(root, target), namespace: 'into-broker' };
+    build.onResolve({ filter: /^\.\.?\// }, ({ kind, path, resolveDir }) => {
+      if (kind !== 'dynamic-import') return;
+      const target = relative(root, join(resolveDir, path)).replaceAll(sep, '/');
+      const base = bases.find(([pattern]) => pattern.test(target))?.[1];
+      return base ? { path: target, namespace: 'on-top-of', pluginData: base } : undefined;
     });
-    build.onLoad({ filter: /./, namespace: 'into-broker' }, ({ path }) => ({
-      contents: `import ${JSON.stringify(broker)}; export * from ${JSON.stringify(join(root, path))};`,
+    build.onLoad({ filter: /./, namespace: 'on-top-of' }, ({ path, pluginData: base }) => ({
+      contents: `import './${base}'; export * from './${path}';`,
       resolveDir: root,
     }));
   },
-};
+});
+
+const brokerChunks = onTopOf([
+  [/\/node\/broker\.ts$/, null],
+  // `samsa-kafka/queue` can load these files, and must not load a broker.
+  [/^src\/client\/|\/java-keystore\.ts$/, entries['queue/index']],
+  [/^src\/embedded\//, 'src/embedded/launch-broker.ts'],
+  [/./, 'src/broker/node/broker.ts'],
+]);
+
+const commandChunks = onTopOf([
+  [/\/node-options\.ts$/, null],
+  [/\/(actions|commands|dump-log|format|help|start-nodes|wire)\.ts$/, 'src/cli/node-options.ts'],
+  [/./, 'src/cli/commands/actions.ts'],
+]);
 
 /**
  * Source maps are not generated, because the output is readable and each section of it names its source file.
@@ -126,6 +141,17 @@ const inAscii = (text) =>
  */
 const withoutDocComments = (text) => text.replace(/^ +\/\*\*(?:(?!\*\/).)*\*\/\n/gms, '');
 
+/**
+ * Replaces imports of the built-in modules that load some of their exports on first use. An `import` reads every export,
+ * so importing `node:http` would load Node's fetch client, TLS and HTTP/2 (ADR 0242).
+ * @param {string} text
+ */
+const withLazyBuiltins = (text) =>
+  text.replace(
+    /^import (\{[^}]*\}) from ("node:(?:crypto|http|net|util|v8)");$/gm,
+    (_, names, module) => `var ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${module});`,
+  );
+
 /** @type {(typeof settings)[]} */
 const workerBuilds = [
   { ...settings, entryPoints: { 'samsa-worker': 'src/worker.ts' } },
@@ -137,9 +163,9 @@ const entryBuilds = [
   {
     ...chunks,
     entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts', 'cli/test-mode': 'src/cli/test-mode/test-mode.ts' },
-    plugins: [neededAtOnce, intoBroker],
+    plugins: [neededAtOnce, brokerChunks],
   },
-  { ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart] },
+  { ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart, commandChunks] },
   { ...commonJs, entryPoints: entries },
 ];
 
@@ -156,7 +182,7 @@ export async function build({ assetsOnly }) {
   const { outputs, packages } = await withLibraries(esbuild, built);
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
-    const code = path.endsWith('.cjs') ? withoutDocComments(text) : text;
+    const code = path.endsWith('.cjs') ? withoutDocComments(text) : withLazyBuiltins(text);
     writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));

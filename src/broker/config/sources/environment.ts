@@ -78,18 +78,6 @@ const UNSUPPORTED_VARIABLES: readonly (readonly [pattern: RegExp, instead: strin
   [/^KAFKA_(?:ADVERTISED_)?HOST$/, 'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://host:port'],
 ];
 
-/** The variables that only the start scripts of Kafka's images read. `kafka-server-start.sh` reads `KAFKA_OPTS` too. */
-const IMAGE_VARIABLE = /^KAFKA_(?!OPTS$)|^CLUSTER_ID$|_COMMAND$/;
-
-/**
- * Returns the part of the environment that configures a node. Applications have their own variables with names such as
- * `KAFKA_PORT`, so those count only with `SAMSA_KAFKA_ENV=true`, which the image and `--from-env` set.
- */
-export function nodeEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  if (env.SAMSA_KAFKA_ENV === 'true') return env;
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !IMAGE_VARIABLE.test(name)));
-}
-
 /**
  * Returns the properties that the environment defines, sorted by variable name. Throws `ConfigError` if an unsupported
  * variable is set.
