@@ -3,7 +3,8 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { givenProperties } from '../../broker/config/load-broker-config.ts';
 import { rejectUnknownKeys } from '../../broker/config/warnings.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
-import { createPinoLogger } from '../../common/platform/logging/pino-logger.ts';
+import { lazyLogger } from '../../common/platform/logging/lazy-logger.ts';
+import { jsonLogger } from '../../common/platform/logging/pino-logger.ts';
 import { watchParent } from '../../common/platform/parent-process.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { launchBroker, type StartBrokerOptions } from '../../embedded/launch-broker.ts';
@@ -117,7 +118,7 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
   rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
   // Resetting a test broker deletes all of its data, so it must never open a real log directory.
   for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);
-  const logger = await createPinoLogger({ level: 'debug', pretty: false, destination: stderr });
+  const logger = lazyLogger(() => jsonLogger('debug', stderr));
   for (const warning of warnings) logger.warn({}, warning);
   const common = { configs: Object.fromEntries(given), init: options.init, env, logger, defersHttp: true };
   if (brokers === undefined) return launchBroker({ ...common, storage: storage ?? 'memory' });

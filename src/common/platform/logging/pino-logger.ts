@@ -1,7 +1,12 @@
 /** The Logger interface on top of pino. Writes readable lines on a terminal, and JSON lines everywhere else. */
-import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
+import { createRequire } from 'node:module';
+import type { DestinationStream } from 'pino';
 import { printable } from '../printable.ts';
 import type { Logger } from './logger.ts';
+
+const require = createRequire(import.meta.url);
+/** Loads pino on first use, because most test brokers never log a line. */
+const loadPino = (): typeof import('pino') => require('pino');
 
 const MAX_WAITING_CHARACTERS = 1_000_000;
 
@@ -24,16 +29,21 @@ export interface PinoLoggerOptions extends LogOutputOptions {
 
 /** Creates a logger that writes synchronously, so that the last line before a crash is not lost. */
 export async function createPinoLogger(options: PinoLoggerOptions): Promise<Logger> {
-  const logger: PinoLogger = pino(
+  return jsonLogger(options.level, await logOutput(options));
+}
+
+/** Creates a logger that writes JSON lines to `destination`. */
+export function jsonLogger(level: LogLevel, destination: DestinationStream): Logger {
+  const pino = loadPino();
+  return pino(
     {
-      level: options.level,
+      level,
       base: null,
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    await logOutput(options),
+    destination,
   );
-  return logger;
 }
 
 export async function logOutput({ pretty, colors = false, destination }: LogOutputOptions): Promise<DestinationStream> {
@@ -46,7 +56,7 @@ export async function logOutput({ pretty, colors = false, destination }: LogOutp
  * dropped. The broker keeps running.
  */
 function standardOutput(): DestinationStream {
-  const output = pino.destination({ fd: 1, sync: true, maxLength: MAX_WAITING_CHARACTERS });
+  const output = loadPino().destination({ fd: 1, sync: true, maxLength: MAX_WAITING_CHARACTERS });
   output.on('error', () => {});
   return output;
 }
