@@ -30,6 +30,7 @@ const tests = [
   'test/common/platform/file-systems.test.ts',
   'test/common/platform/network.test.ts',
   'test/common/platform/tls-front.test.ts',
+  'test/startup.test.ts',
 ];
 
 const args = [join(root, 'scripts', 'test.mjs'), ...tests];

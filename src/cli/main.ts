@@ -1,9 +1,12 @@
 #!/usr/bin/env node
 /** The entry point of the `samsa` command-line tool. */
+import { join } from 'node:path';
 import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
+import { enableCompileCache } from './compile-cache.ts';
 import { ExitCode } from './exit-code.ts';
 import { createProgram, withDefaultCommand } from './program.ts';
 
+enableCompileCache(join(import.meta.dirname, '..', '..'));
 process.on('exit', leaveClosedTerminals);
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (failure: NodeJS.ErrnoException) => {

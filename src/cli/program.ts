@@ -1,6 +1,7 @@
 /** Declares the commands of `samsa`. Their implementations are loaded lazily. */
 import type { Command as CommandType } from 'commander';
 import packageJson from '../../package.json' with { type: 'json' };
+import { flushCompileCache } from './compile-cache.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
@@ -169,7 +170,7 @@ function addStartCommand(program: CommandType): void {
             control,
             storage,
             losesWrites,
-            onReady: announceReady,
+            onReady: whenReady,
           }),
         );
       }
@@ -179,7 +180,7 @@ function addStartCommand(program: CommandType): void {
       if (brokers !== undefined) {
         const { startNodes } = await import('./nodes/start-nodes.ts');
         const { host, join } = options;
-        process.exit(await startNodes({ ...common, brokers, host, join, onReady: announceReady }));
+        process.exit(await startNodes({ ...common, brokers, host, join, onReady: whenReady }));
       }
       const { start } = await import('./start.ts');
       // Shut down if the supervisor requests it or dies; see `startNode`.
@@ -191,7 +192,7 @@ function addStartCommand(program: CommandType): void {
         isSupervised,
         async onReady(address, httpUrl) {
           if (isSupervised) process.send?.({ address, httpUrl });
-          announceReady();
+          whenReady();
           await tuneEngine();
         },
       });
@@ -245,8 +246,9 @@ function addFileCommands(program: CommandType): void {
     });
 }
 
-/** Signals readiness to the container image's health check (`deploy/image/entrypoint.mjs`). */
-function announceReady(): void {
+function whenReady(): void {
+  flushCompileCache();
+  // The container image's health check waits for this message (`deploy/image/entrypoint.mjs`).
   process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
 }
 

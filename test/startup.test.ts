@@ -1,0 +1,94 @@
+/** Keeps the start fast by checking what the built package loads and caches, instead of timing it (ADR 0242). */
+import { execFile } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import modules from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeAll, expect, test } from 'vitest';
+
+interface Report {
+  /** The URLs of the loaded scripts, including Node's own. */
+  readonly scripts: readonly string[];
+  readonly cache?: string;
+  readonly changedVariables: readonly string[];
+}
+
+/** Defines `report`, which saves a `Report` and kills the process, as test runners do. */
+const PRELUDE = `
+  const builtin = process.getBuiltinModule;
+  const before = { ...process.env };
+  function report() {
+    const scripts = [];
+    const session = new (builtin('node:inspector').Session)();
+    session.connect();
+    session.on('Debugger.scriptParsed', ({ params }) => scripts.push(params.url));
+    session.post('Debugger.enable');
+    const cache = builtin('node:module').getCompileCacheDir?.();
+    const changedVariables = Object.keys(process.env).filter((name) => process.env[name] !== before[name]);
+    builtin('node:fs').writeFileSync('report.json', JSON.stringify({ scripts, cache, changedVariables }));
+    process.kill(process.pid, 'SIGKILL');
+  }`;
+const TEST_MODE = `
+  builtin('node:diagnostics_channel').subscribe('samsa:ready', report);
+  process.argv.push('start', '--test');
+  await import('./dist/cli/main.js');`;
+const LIBRARY = `
+  const { startBroker } = await import('./dist/index.js');
+  const broker = await startBroker({ topics: { orders: 1 } });
+  await broker.produce('orders', { value: 'tea' });
+  report();`;
+
+let installed: string;
+let reports: Record<'testMode' | 'library', Report>;
+
+beforeAll(async () => {
+  installed = realpathSync(mkdtempSync(join(tmpdir(), 'samsa-startup-')));
+  for (const path of ['dist', 'package.json']) {
+    cpSync(join(import.meta.dirname, '..', path), join(installed, path), { recursive: true });
+  }
+  reports = { testMode: await run(TEST_MODE), library: await run(LIBRARY) };
+  return () => rmSync(installed, { recursive: true });
+});
+
+async function run(script: string, variables: NodeJS.ProcessEnv = {}): Promise<Report & { stderr: string }> {
+  const report = join(installed, 'report.json');
+  writeFileSync(report, '');
+  writeFileSync(join(installed, 'script.js'), PRELUDE + script);
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, NODE_DISABLE_COMPILE_CACHE: undefined, ...variables };
+  const stderr = await new Promise<string>((resolve) => {
+    execFile(process.execPath, ['script.js'], { cwd: installed, env }, (_killed, _stdout, text) => resolve(text));
+  });
+  const json = readFileSync(report, 'utf8');
+  expect(json, stderr).not.toBe('');
+  return { ...JSON.parse(json), stderr };
+}
+
+test.for([
+  { form: 'testMode', libraries: ['commander', 'lru-cache'], maxFiles: 42 },
+  { form: 'library', libraries: ['lru-cache'], maxFiles: 28 },
+] as const)('$form loads only what a plain broker needs', ({ form, libraries, maxFiles }) => {
+  const { scripts } = reports[form];
+  expect(scripts).toContain('node:net');
+  expect(scripts.filter((url) => /^node:(tls|http2|zlib|internal\/deps\/undici.*)$/.test(url))).toEqual([]);
+  const files = scripts.filter((url) => /^file:.*\/dist\//.test(url));
+  expect(files.flatMap((url) => /\/libraries\/(.*)\.cjs$/.exec(url)?.[1] ?? []).sort()).toEqual(libraries);
+  expect(files.length).toBeLessThanOrEqual(maxFiles);
+  expect(files.reduce((sum, url) => sum + statSync(fileURLToPath(url)).size, 0)).toBeLessThan(3_800_000);
+});
+
+test('the library leaves the compile cache and the environment of its host process alone', () => {
+  expect(reports.library.cache).toBeUndefined();
+  expect(reports.library.changedVariables).toEqual([]);
+});
+
+test('the CLI sets no variable that the applications under `samsa chaos` would inherit', () => {
+  expect(reports.testMode.changedVariables).toEqual([]);
+});
+
+// Node 20 has no compile cache. `npm run test:newest-node` runs this test.
+test.runIf('flushCompileCache' in modules)('a killed test broker leaves a compile cache for the next one', async () => {
+  const { cache, stderr } = await run(TEST_MODE, { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
+  expect(cache).toContain(join(installed, '.compile-cache'));
+  expect(stderr).toMatch(/test-mode\.js was accepted/);
+});
