@@ -50,10 +50,12 @@ export class Commits {
     assert.ok(found <= this.sent, `commit ${found} is stored, ${this.sent} were sent`);
   }
 
-  /** Creates the offsets topic, and waits until the coordinator is available. */
+  /** Creates the offsets topic, waits for the coordinator, and commits once, so that a crash has something to lose. */
   async begin(raw: Raw) {
     await untilServed(() => raw.request('FindCoordinator', 3, { key: groupId, keyType: 0 }));
     await this.check(raw);
+    const before = this.acknowledged;
+    await this.load(raw, { isOver: () => this.acknowledged > before, mayRefuse: () => false });
   }
 }
 

@@ -55,9 +55,9 @@ for (let done = 0, seed = Number(options.seed); done < totalKills; done += kills
   test(`${kills} kills with seed ${seed}: nothing lost, duplicated or corrupted`, () => killRepeatedly(seed, kills));
 }
 
-test('the run covered compaction, retention and unacknowledged batches', () => {
+test('the run covered compaction, retention, commits and unacknowledged batches', () => {
   console.log(totals);
-  assert.ok(totals.compactedAway > 0 && totals.aged > 0 && totals.sentAgain > 0);
+  assert.ok(totals.compactedAway > 0 && totals.aged > 0 && totals.commits > 0 && totals.sentAgain > 0);
 });
 
 if (options.histories !== '0') {
