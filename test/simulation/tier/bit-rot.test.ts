@@ -319,3 +319,19 @@ it('the scrub repairs the active segment, and leaves an intact one active', asyn
   expect(bytesOn(leader).equals(original)).toBe(true);
   expect(world.node(3 - leader.id).broker.replicas.find(TOPIC, 0)?.log.segmentCount).toBe(1);
 });
+
+it('the scrub repairs what crash recovery skipped because it is below the checkpoint', async () => {
+  const configs = { ...NOT_TIERED, 'internal.segment.bytes': '10000000' };
+  const world = await TieredCluster.start({ brokers: 2, configs });
+  const record = { key: null, value: Buffer.alloc(300_000), timestamp: Math.floor(world.time.now()) };
+  for (let batch = 0; batch < 4; batch++) await world.append(() => buildBatch([record]));
+  await world.run(2 * MINUTE_MS);
+  const node = world.leader();
+  const original = bytesOn(node);
+  await rot(world, node, inValue(1));
+  world.crash(node.machine, false);
+  await world.run(MINUTE_MS);
+  expect(bytesOn(node).equals(original)).toBe(false);
+  await world.run(10 * MINUTE_MS);
+  expect(bytesOn(node).equals(original)).toBe(true);
+});
