@@ -117,6 +117,8 @@ async function start(id: number) {
     // A killed broker is fenced immediately, regardless of this timeout. The timeout is long so that a paused broker's
     // session does not expire while the tools run.
     'broker.session.timeout.ms=120000',
+    // On a slow machine, the periodic election would restore the preferred leaders before the tool does.
+    'auto.leader.rebalance.enable=false',
   ];
   broker.settings = [`node.id=${id}`, ...all, ...own];
   nodes.set(id, broker);
