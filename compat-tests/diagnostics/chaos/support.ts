@@ -24,6 +24,8 @@ export class Project {
     this.write('samsa-chaos.yaml', typeof config === 'string' ? config : JSON.stringify(config));
     const PATH = [dirname(pythonWith(HERE)), process.env.PATH].join(delimiter);
     this.#env = { PATH, NODE: process.execPath, MAIN: samsaScript(), SHOP: folder(HERE, 'shop.py'), ...env };
+    // Under npm, a replay command would start with npx.
+    this.#env.npm_command = undefined;
   }
 
   write(name: string, text: string): void {
@@ -35,7 +37,7 @@ export class Project {
   }
 
   async report(line = 'samsa chaos'): Promise<Result> {
-    const { code, out, err } = await this.shell(`${line} --json`);
+    const { code, out, err } = await this.shell(line.replace('samsa chaos', '$& --json'));
     assert.notEqual(out, '', err);
     const report: Report = JSON.parse(out);
     console.log(err);

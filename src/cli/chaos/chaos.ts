@@ -1,6 +1,7 @@
 /** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0210). */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { runnable } from '../../common/collections/advice.ts';
 import { count } from '../../common/collections/wording.ts';
 import { Output, type OutputStream } from '../commands/output.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -53,7 +54,7 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
   try {
     const setup = setupOf(await loadConfig(command, given), host, interruption.signal);
     ({ commands, flags } = setup);
-    notTested = await runAll(setup, progress, runs, (fault) => replayCommand(command, given, fault));
+    notTested = await runAll(setup, progress, runs, (fault) => runnable(replayCommand(command, given, fault), host));
     const reason = runs.some(isFailed) ? undefined : whyUndecided(runs);
     if (reason !== undefined) throw new UntestableError(reason);
   } catch (failure) {

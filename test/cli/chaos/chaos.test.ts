@@ -33,7 +33,8 @@ const script = (code: string) => [process.execPath, '-e', code];
 async function run(command: string[], flags: ChaosFlags = {}, signals = new EventEmitter()) {
   const printed = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof printed) => ({ write: (text: unknown) => (printed[name] += String(text)) });
-  const host = { env: { ...process.env, DATABASE }, stdout: stream('stdout'), stderr: stream('stderr'), signals };
+  const env = { ...process.env, DATABASE, npm_command: 'exec' };
+  const host = { env, stdout: stream('stdout'), stderr: stream('stderr'), signals };
   const code = await chaos(command, { init, settle: NEVER_MS, timeout: NEVER_MS, outage: NEVER_MS, ...flags }, host);
   return { code, ...printed };
 }
@@ -45,7 +46,7 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(stdout).toContain('Missing:\n  invoices: first = {"item":"<tea>"}\n');
   expect(stdout).toContain('  OffsetCommit orders-0 at 1\n  -- SIGKILL\n');
   expect(stdout).toContain('commits before processing');
-  expect(stdout).toContain(`samsa chaos --init ${shellLine([init])} `);
+  expect(stdout).toContain(`npx samsa-kafka chaos --init ${shellLine([init])} `);
   expect(stdout).toContain(` --replay kill:after-commit:1 -- ${shellLine(application('commits-first'))}\n`);
   const xml = readFileSync(junit, 'utf8');
   expect(xml).toContain('tests="1" failures="1" errors="0"');
