@@ -646,6 +646,13 @@ const packaging: Suites = {
     does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
     tier: 'gate',
     files: ['packaging/first-steps.test.ts'],
+    short: '--short',
+  },
+  examples: {
+    does: 'the services in examples/ pass their tests, and `samsa chaos` finds their bugs and passes their fixes',
+    tier: 'gate',
+    files: ['packaging/examples.test.ts'],
+    short: '--short',
   },
   jvm: {
     does: 'the JUnit extension: its API, the download, and killed JVMs',

@@ -19,6 +19,14 @@ test.each([
   expect(read(source)).toContain(samples[0]![2]);
 });
 
+test('docs/chaos.md starts with the service, the chaos file and the fix of examples/node', () => {
+  const unindented = (path: string): string => read(path).replaceAll(/^ +/gm, '');
+  const samples = [...unindented('docs/chaos.md').matchAll(/^```(?:ts|yaml)\n(.*?)^```$/gms)];
+  for (const [index, file] of ['billing.ts', 'samsa-chaos.yaml', 'billing-fixed.ts'].entries()) {
+    expect(unindented(`examples/node/${file}`)).toContain(samples[index]![1]);
+  }
+});
+
 test('the installation steps refer to the current Samsa version', () => {
   const pages = ['quick-start-node', 'quick-start-java', 'installing'].map((page) => read(`docs/${page}.md`));
   const versions = pages.join('\n').match(/(?<=samsa-(kafka-|junit-)?|<version>)\d+\.\d+\.\d+/g);

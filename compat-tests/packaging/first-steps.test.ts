@@ -2,15 +2,20 @@
  * Runs every code block of the README and two quick starts in order, in a copy of the clone, as a newcomer would.
  * Only the ports are changed. The clone has an awkward path, and the shell has an application's variables.
  */
+import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeAll, test } from 'vitest';
 import { root } from '../../scripts/project.mjs';
 import { killGroup, onExit, removeDirectory, temporaryDirectory } from '../harness/cleanup.ts';
+import { outputOf } from '../harness/commands.ts';
 import { run } from '../harness/install.ts';
 import { freePort } from '../harness/ports.ts';
+import { fullTest } from '../harness/suite.ts';
 import { until } from '../harness/wait.ts';
+import { assertShows, blockOf } from './sample-output.ts';
+import { checkConsole, started } from './support.ts';
 
 /**
  * The output expected from each page. There is one expected string for each way of using the broker that the page
@@ -35,7 +40,7 @@ const pageLimitMs = 400_000;
 
 const clone = join(temporaryDirectory('first-steps'), 'OneDrive - Example, Inc', 'Zoë (work)', 'samsa');
 
-// Copies the repository without its build output, which the first `npm start` creates.
+// Copies the repository without its build output, which the first command creates.
 beforeAll(() => {
   for (const file of run('git', ['ls-files', '-co', '--exclude-standard', '-z']).split('\0').filter(Boolean)) {
     mkdirSync(dirname(join(clone, file)), { recursive: true });
@@ -45,7 +50,56 @@ beforeAll(() => {
 });
 afterEach(() => removeDirectory(join(clone, 'samsa-data')));
 
-test.each(Object.entries(pages))('%s', async (page, printed) => {
+test('npm run demo finds the bug as the pages show, and the commands that it prints pass the fix', async () => {
+  const shell = (line: string) => outputOf(['sh', '-c', `${line} 2>&1`], { cwd: clone, env: clutter });
+  const heading = 'It shows you where you lose records';
+  const output = await shell(demoUnder(heading));
+  assertShows('README.md', heading, output);
+  assertShows('docs/chaos.md', 'Find the bug', output);
+  assertShows('docs/quick-start-node.md', 'Find a bug', output);
+
+  const [replay, ourFix = ''] = output.match(/(?<=^ {2})np[mx] .*/gm) ?? [];
+  const example = join(clone, 'examples', 'node');
+  cpSync(join(example, 'billing-fixed.ts'), join(example, 'billing.ts'));
+  const outputs = await Promise.all([shell(ourFix), shell(`${replay} --runs 1`)]);
+  for (const each of outputs) assert.match(each, /✓ 1\/1 kill it after commit 1 is applied/);
+  assert.match(outputs[0], /^\$ .* billing-fixed\.ts$/m);
+});
+
+test('npm run demo:console serves the console with live orders, a schema, and the finding that the pages show', async () => {
+  const heading = 'It tells you why your consumer gets nothing';
+  const options = { cwd: clone, env: { ...process.env, ...clutter } };
+  const demo = await started(['sh', '-c', demoUnder(heading)], /--to earliest/, options);
+  try {
+    assertShows('README.md', heading, demo.log());
+    assertShows('docs/quick-start.md', 'Find a mistake', demo.log());
+    const url = /http:[^,]+/.exec(demo.log())![0];
+    const get = async (path: string) => (await fetch(url + path)).text();
+    await checkConsole(url);
+    assert.match(await get('/findings'), /starts-at-latest/);
+    assert.match(await get('/subjects'), /orders-value/);
+    const countOrders = async () => (await get('/consume?topic=orders')).split('"offset"').length;
+    const before = await countOrders();
+    await until('another order', async () => (await countOrders()) > before);
+  } finally {
+    await demo.stop();
+  }
+});
+
+test.each(Object.entries(pages))('%s', follow);
+
+fullTest('README.md after npm version', async () => {
+  writeFileSync(join(clone, 'CHANGELOG.md'), '## Unreleased\n');
+  run(process.execPath, ['scripts/release/version.mjs', 'prepare', 'git@github.com:example/samsa.git'], { cwd: clone });
+  await follow('README.md', pages['README.md']);
+});
+
+/** The last line of the README's code block. After the first release, the lines before it clone the repository. */
+function demoUnder(heading: string): string {
+  return blockOf('README.md', heading, 'sh').trim().split('\n').at(-1)!;
+}
+
+async function follow(page: string, printed: string[]): Promise<void> {
   const [port, httpPort] = [await freePort(), await freePort()];
   const env = {
     ...process.env,
@@ -88,11 +142,12 @@ test.each(Object.entries(pages))('%s', async (page, printed) => {
   } finally {
     kill();
   }
-});
+}
 
 /** Converts a code block to shell commands. A JavaScript block is saved to the file named in its first line. */
 function pasted(language: string, block: string): string {
   if (language === 'text') return ''; // sample output
+  if (block.includes('npm run demo')) return ''; // The demos have their own tests.
   if (language === 'sh')
     return `echo ${JSON.stringify(`--- ${block.split('\n')[0]!.replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;
   const name = /^\/\/ (\S+)\n/.exec(block)?.[1];

@@ -1,5 +1,6 @@
 /**
  * Runs docs/chaos.md as written, with PostgreSQL and Podman. Each of its files finds a bug, and passes the corrected twin.
+ * The `first-steps` suite runs the guide's first service.
  *
  *   --targeted   injects only the fault that exposes each bug, instead of all
  */
@@ -12,19 +13,12 @@ import { outputOf } from '../../harness/commands.ts';
 import { podman, useContainers } from '../../harness/containers.ts';
 import { folder } from '../../harness/install.ts';
 import { fullTest, isShort, suiteOptions } from '../../harness/suite.ts';
+import { blockOf } from '../../packaging/sample-output.ts';
 import type { Version } from './applications.ts';
 import { assertFails, assertPasses, chaosWith, HERE, Project, type Result } from './support.ts';
 
 const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
 const ENV = { PORT: '8080', PGHOST: 'localhost', PGUSER: 'postgres' };
-
-const page = readFileSync(folder('../docs/chaos.md'), 'utf8');
-
-/** The first code block in a language after a heading. */
-function block(heading: string, language: string): string {
-  const [, code] = new RegExp(`# ${heading}\n.*?^\`\`\`${language}\n(.*?)^\`\`\`$`, 'ms').exec(page) ?? [];
-  return code ?? assert.fail(`the guide has no ${language} under ${heading}`);
-}
 
 useContainers();
 
@@ -42,43 +36,6 @@ beforeAll(async () => {
   return () => control('stop', '-m', 'immediate');
 });
 
-describe('the first service', () => {
-  const service = block('Start with a service', 'python');
-  const find = block('Find the bug', 'sh').trim();
-  const run = (code: string, line: string) => {
-    const project = new Project(block('Start with a service', 'yaml'));
-    project.write('billing.py', code);
-    return project.shell(`${line} 2>&1`);
-  };
-
-  test('the README shows the command of the guide', () => {
-    assert.ok(readFileSync(folder('../README.md'), 'utf8').includes(`$ ${find}\n`));
-  });
-
-  test("the guide's service fails as the guide shows", async () => {
-    const { code, out } = await run(service, find);
-    assert.equal(code, 1, out);
-    // The number of planned runs and the requests around the fault depend on how the client batches.
-    const stable = (text: string) => text.replace(/1\/\d+|\d+ other|What happened:.*?\n\n/gs, '');
-    assert.equal(stable(out), stable(block('Find the bug', 'text')));
-    assert.match(out, /OffsetCommit orders-0 at 1\n {2}-- SIGKILL\n/);
-  });
-
-  for (const line of block('Fix it', 'sh').trim().split('\n')) {
-    test(`the corrected service passes: ${line}`, async () => {
-      const without = (sign: string) =>
-        block('Fix it', 'diff')
-          .replaceAll(new RegExp(`^\\${sign}.*\n`, 'gm'), '')
-          .replaceAll(/^./gm, '');
-      const { code, out } = await run(
-        service.replace(without('+'), without('-')),
-        targeted ? `${line} --runs 4` : line,
-      );
-      assert.equal(code, 0, out);
-    });
-  }
-});
-
 describe.each([
   ['An HTTP API', 'api', 'refuse-once:before-produce:1', 'lost', /acknowledged before|failed send is ignored/],
   ['A database', 'sink', 'kill:before-commit:1', 'repeated', /Make the write idempotent/],
@@ -87,7 +44,7 @@ describe.each([
   ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /^A dual write/],
   ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],
 ])('%s: %s', (heading, design, fault, problem, cause) => {
-  const config = block(heading, 'yaml');
+  const config = blockOf('docs/chaos.md', heading, 'yaml');
 
   async function judge(version: Version): Promise<Result> {
     const project = new Project(config, ENV);

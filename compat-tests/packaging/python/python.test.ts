@@ -74,6 +74,11 @@ test.concurrent('20 parallel tests that use three client libraries are isolated 
   isolation(project('clients')));
 test.concurrent('the API tests pass', () => ownTests(project('api'), 'test_broker.py'));
 test.concurrent("the README's examples run", readme);
+test.concurrent('the test of examples/python passes', async () => {
+  const example = project('example');
+  cpSync(join(root, 'examples', 'python'), example.cwd, { recursive: true });
+  assert.equal(passedIn(await output(['pytest'], example)), '1 passed');
+});
 test.concurrent('killing pytest with SIGKILL leaves no broker running', () => killRunner(project('killed'), 0));
 
 fullTest("the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));

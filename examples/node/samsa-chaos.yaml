@@ -1,0 +1,8 @@
+command: node --import tsx billing.ts
+topics:
+  - name: orders
+    records:
+      - { key: ada, value: tea }
+      - { key: bob, value: milk }
+      - { key: eve, value: bread }
+  - name: invoices

@@ -1,0 +1,8 @@
+command: python billing.py
+topics:
+  - name: orders
+    records:
+      - { key: ada, value: tea }
+      - { key: bob, value: milk }
+      - { key: eve, value: bread }
+  - name: invoices

@@ -1,0 +1,8 @@
+command: java -jar target/billing.jar
+topics:
+  - name: orders
+    records:
+      - { key: ada, value: tea }
+      - { key: bob, value: milk }
+      - { key: eve, value: bread }
+  - name: invoices
