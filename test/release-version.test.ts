@@ -23,7 +23,7 @@ function prepare(version: string, optionalRegistries: object): void {
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'samsa-version-'));
   const filter = (path: string): boolean => !['node_modules', 'adr', 'target', '.venv'].includes(basename(path));
-  for (const path of ['README.md', 'SECURITY.md', 'docs', 'deploy', 'integrations']) {
+  for (const path of ['README.md', 'SECURITY.md', 'docs', 'examples', 'deploy', 'integrations']) {
     cpSync(join(root, path), join(cwd, path), { recursive: true, filter });
   }
   prepare('7.8.9', {});
@@ -32,6 +32,7 @@ beforeEach(() => {
 
 test('a prepared release has its version in the examples, and passes the check', () => {
   expect(read('docs/recipes/spring-boot/pom.xml')).toContain('<version>7.8.9</version>');
+  expect(read('examples/spring-boot/pom.xml')).toContain('<version>7.8.9</version>');
   expect(read('deploy/chart/Chart.yaml')).toContain('appVersion: 7.8.9');
   expect(run('check', 'v7.8.9', 'Gregor/samsa')).toMatchObject({ status: 0, stderr: '' });
 });

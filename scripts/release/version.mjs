@@ -34,7 +34,7 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
     'deploy/kubernetes.yaml',
     'integrations/jvm/README.md',
     'integrations/jvm/pom.xml',
-    ...['docs'].flatMap(examplesIn),
+    ...['docs', 'examples'].flatMap(examplesIn),
   ];
   const files = new Map(
     examples.map((path) => [path, withPublishedNames(read(path), repository).replace(VERSION_IN_EXAMPLE, version)]),
