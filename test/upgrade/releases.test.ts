@@ -16,7 +16,9 @@ async function start(root: string, timeMs: number) {
   const shiftMs = timeMs - Date.now();
   const clock = Object.assign(new SystemClock(), { now: () => Date.now() + shiftMs });
   const log: string[] = [];
-  const { port, stop } = await startTestBroker(settingsFor(root), join(root, 'data'), log, { clock });
+  // The CLI stamps its records with today's date, which is in this broker's future.
+  const settings = { ...settingsFor(root), 'log.message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER) };
+  const { port, stop } = await startTestBroker(settings, join(root, 'data'), log, { clock });
   const samsa = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await cli(port, args);
     expect(code, stderr).toBe(0);
