@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from '../../scripts/project.mjs';
 import { runClient } from '../clients/clients.ts';
 import { onExit } from '../harness/cleanup.ts';
 import type { Command } from '../harness/commands.ts';
@@ -23,6 +24,14 @@ export function release(out: string, ...parts: string[]): string {
  */
 export function kafkajs(action: 'produce' | 'consume', address: string, topics: readonly string[]): Promise<void> {
   return runClient('kafkajs', address, ...topics.map((topic) => `${action} ${topic}`));
+}
+
+/** Returns the one code block of a page that is in `language` and contains `text`. */
+export function codeBlock(page: string, language: string, text: string): string {
+  const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms);
+  const found = [...blocks].filter(([, name, code]) => name === language && code!.includes(text));
+  assert.equal(found.length, 1, `${page} has ${found.length} blocks of ${language} that contain ${text}`);
+  return found[0]![2]!;
 }
 
 export type Started = Awaited<ReturnType<typeof started>>;

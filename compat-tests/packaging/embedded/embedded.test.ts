@@ -16,8 +16,9 @@ import { root } from '../../../scripts/project.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import type { Command } from '../../harness/commands.ts';
 import { folder, installNode, npmInstall, run } from '../../harness/install.ts';
+import { freePort } from '../../harness/ports.ts';
 import { isShort } from '../../harness/suite.ts';
-import { started } from '../support.ts';
+import { codeBlock, started } from '../support.ts';
 
 const tools = folder('packaging/embedded', 'node_modules');
 /** The directory that contains the repository's own development tools. */
@@ -49,6 +50,22 @@ test('docs/testing.md: billing.test.mjs passes with vitest', () =>
   runExample('docs/testing.md', 'billing.test.mjs', vitest));
 for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
   test(`docs/testing.md: ${file} passes with node:test`, () => runExample('docs/testing.md', file, nodeTest));
+}
+for (const [runner, runIt, files] of [
+  ['vitest', vitest, ['vitest.config.mjs', 'kafka-setup.mjs']],
+  ['jest', jest, ['jest.config.cjs', 'kafka-setup.cjs', 'kafka-teardown.cjs']],
+] as const) {
+  test(`docs/testing.md: a test with a hard-coded address passes with ${runner}'s globalSetup`, async () => {
+    const directory = join(project, `global-setup-${runner}`);
+    mkdirSync(directory);
+    const port = String(await freePort());
+    const save = (file: string, text: string) => writeFileSync(join(directory, file), text.replaceAll('9092', port));
+    for (const file of files) save(file, codeBlock('docs/testing.md', 'js', `// ${file}`));
+    const imports = runner === 'vitest' ? "import { expect, test } from 'vitest';\n" : '';
+    save('fixed-port.test.js', imports + readFileSync(join(project, 'jest', 'fixed-port.test.js'), 'utf8'));
+    const { stdout, stderr } = runIt('fixed-port.test.js', directory);
+    assert.doesNotMatch(stdout + stderr, /did not exit|close timed out/);
+  });
 }
 for (const file of readdirSync(folder('packaging/embedded', 'project')).filter((name) =>
   /\.test\.[cm]js$/.test(name),
@@ -112,7 +129,7 @@ function pack() {
 function install() {
   writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
   const options = ['--ignore-scripts', '--engine-strict', '--no-audit', '--no-fund'];
-  inProject('npm', ['install', ...options, tarball]);
+  runIn(project, 'npm', ['install', ...options, tarball], environment());
   const { packages }: { packages: Record<string, { hasInstallScript?: boolean }> } = JSON.parse(
     readFileSync(join(project, 'node_modules', '.package-lock.json'), 'utf8'),
   );
@@ -168,22 +185,20 @@ function testOnNode(name: string, version: '22' | 'lts'): void {
 
 /** Runs the code example on a documentation page whose first line is a comment containing the given file name. */
 function runExample(page: string, file: string, runIt: (file: string) => unknown): void {
-  const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
-  const found = [...blocks].filter(([, , name]) => name === file);
-  assert.equal(found.length, 1, `${page} has ${found.length} examples that begin with // ${file}`);
-  writeFileSync(join(project, file), found[0]![1]!);
+  writeFileSync(join(project, file), codeBlock(page, 'js', `// ${file}`));
   runIt(file);
 }
 
-function vitest(file: string) {
-  return node([join(ownTools, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=60000', '--hookTimeout=60000', file]);
+function vitest(file: string, cwd = project) {
+  const options = ['--testTimeout=60000', '--hookTimeout=60000', file];
+  return node([join(ownTools, 'vitest', 'vitest.mjs'), 'run', ...options], cwd);
 }
 
-function jest(file: string) {
+function jest(file: string, cwd = project) {
   // Raise the test timeout, because the default of 5 s is too short on a busy machine. Select the test by path, because
   // a plain file name is treated as a pattern and could also match folder names.
-  const options = ['--testTimeout', '60000', '--rootDir', project, '--runTestsByPath', file];
-  return node([join(tools, 'jest', 'bin', 'jest.js'), ...options]);
+  const options = ['--testTimeout', '60000', '--rootDir', cwd, '--runTestsByPath', file];
+  return node([join(tools, 'jest', 'bin', 'jest.js'), ...options], cwd);
 }
 
 function nodeTest(file: string): void {
@@ -253,12 +268,8 @@ function commonName(port: number) {
   });
 }
 
-function node(args: string[]) {
-  return inProject(process.execPath, args);
-}
-
-function inProject(command: string, args: string[]) {
-  return runIn(project, command, args, environment());
+function node(args: string[], cwd = project) {
+  return runIn(cwd, process.execPath, args, environment());
 }
 
 function environment() {

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { afterEach, beforeAll, test } from 'vitest';
+import { afterEach, beforeAll, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { root } from '../../../scripts/project.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type Command, outputOf, typescript } from '../../harness/commands.ts';
 import {
   IMAGE,
@@ -19,7 +20,7 @@ import {
 import { folder } from '../../harness/install.ts';
 import { installProgram } from '../../harness/programs.ts';
 import { fullTest } from '../../harness/suite.ts';
-import { checkConsole, kafkajs } from '../support.ts';
+import { checkConsole, codeBlock, kafkajs, started } from '../support.ts';
 import { GOFLAGS } from './setup.ts';
 
 interface Job {
@@ -64,6 +65,30 @@ test('testcontainers-node with SASL', () =>
 fullTest('testcontainers-python with KRaft', () =>
   passes('testcontainers-python', '.venv/bin/python ../variants/kraft.py', /^\[0, 1, 2\]$/m),
 );
+
+test.each([
+  ['start server.properties', 'host.docker.internal'],
+  ['start server.properties --test', 'host.containers.internal'],
+])('docs/docker.md: a container reaches `samsa %s` as %s', async (start, host) => {
+  const block = (language: string) =>
+    codeBlock('docs/docker.md', language, 'host.docker.internal').replaceAll('host.docker.internal', host);
+  const cwd = temporaryDirectory('host');
+  writeFileSync(join(cwd, 'server.properties'), block('properties'));
+  const broker = await started(['samsa', ...start.split(' ')], /localhost:9092/, { cwd });
+  onTestFinished(async () => void (await broker.stop()));
+  // Docker replaces `host-gateway` with the address of its bridge. Debian 12's Podman is too old to do that.
+  const gateway = await podman('network', 'inspect', 'podman', '--format', '{{(index .Subnets 0).Gateway}}');
+  const doctor = block('sh')
+    .replace('docker run', 'podman run --interactive')
+    .replace(/--add-host host\.containers\S+/, '')
+    .replace('host-gateway', gateway)
+    .replace(/\S+(?= doctor)/, IMAGE);
+  await outputOf(['sh', '-c', doctor]);
+  await outputOf(['sh', '-c', doctor.replace('doctor', 'produce orders -b')], { input: 'tea\n' });
+  const consume = ['consume', 'orders', '-o', 'earliest', '-e', '-b', 'localhost:9092'];
+  assert.equal(await outputOf(['samsa', ...consume]), 'tea\n');
+  assert.equal(await podman('run', '--rm', '--network', 'host', IMAGE, ...consume), 'tea');
+});
 
 // Tests the Compose recipe and the cluster in `deploy/`.
 fullTest('compose', async () => {
