@@ -661,7 +661,7 @@ const packaging: Suites = {
     short: '--short',
   },
   'jvm-spring': {
-    does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`',
+    does: 'the released jar in new and old Spring Boot, Surefire and Gradle, timed against @EmbeddedKafka; `-- --boot VERSION`',
     tier: 'nightly',
     files: ['packaging/jvm/spring.test.ts'],
     short: '--short',

@@ -1,6 +1,6 @@
 /**
- * Installs Go programs such as Helm. They come from conda-forge if micromamba is available. Otherwise they are built
- * from source, which takes minutes.
+ * Installs programs such as Helm. They come from conda-forge if micromamba is available. Otherwise, those written in Go
+ * are built from source, which takes minutes.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -13,6 +13,8 @@ const PROGRAMS = {
   kubeconform: { go: 'github.com/yannh/kubeconform/cmd/kubeconform@v0.8.0' },
   weed: { conda: 'seaweedfs=4.18' },
   'docker-compose': { conda: 'docker-compose' },
+  // Gradle runs on the machine's JDK, so conda's is left out.
+  gradle: { conda: '--no-deps gradle=9.3.1' },
 };
 
 const isInstalled = (name: string): boolean => spawnSync(name, ['--help']).error === undefined;
@@ -25,7 +27,8 @@ export function installProgram(name: keyof typeof PROGRAMS): void {
   process.env.PATH += delimiter + join(prefix, 'bin');
   if (existsSync(join(prefix, 'bin', name))) return;
   if (conda !== undefined && isInstalled('micromamba')) {
-    run('micromamba', ['create', '--quiet', '--yes', '--prefix', prefix, '--channel', 'conda-forge', conda]);
+    const options = ['--quiet', '--yes', '--prefix', prefix, '--channel', 'conda-forge'];
+    run('micromamba', ['create', ...options, ...conda.split(' ')]);
   } else if (go !== undefined) {
     run('go', ['install', go], { env: { ...process.env, GOBIN: join(prefix, 'bin') } });
   } else {

@@ -32,7 +32,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- The oldest supported lines: those of Spring Boot 3.5. -->
+    <!-- The versions of Spring Boot 3.5. The jvm-spring suite also runs the jar with 3.2, the oldest supported. -->
     <junit.version>5.12.2</junit.version>
     <spring.version>6.2.19</spring.version>
     <spring-kafka.version>3.3.16</spring-kafka.version>

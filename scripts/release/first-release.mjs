@@ -147,6 +147,11 @@ ${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`;
   /** @type {Edit[]} */
   const edits = [];
   if (pypi) edits.push(['docs/quick-start-python.md', INSTALL_SECTION, python]);
-  if (maven) edits.push(['docs/quick-start-java.md', INSTALL_SECTION, java]);
+  if (maven) {
+    edits.push(
+      ['docs/quick-start-java.md', INSTALL_SECTION, java],
+      ['docs/quick-start-java.md', /(?<=mavenCentral\(\))(\s+mavenLocal\(\))?/, ''],
+    );
+  }
   return edits;
 }

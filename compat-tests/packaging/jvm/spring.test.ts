@@ -1,24 +1,27 @@
 /**
  * `npm run test:compat -- jvm-spring`: builds the jar and the single executable as a release does, and uses them in the
- * Spring Boot recipe through Maven. The jar downloads the executable from a loopback mirror.
+ * Spring Boot recipe through Maven, and in the quick start's Gradle build. The jar downloads the executable from a
+ * loopback mirror.
  *
  *   --boot VERSION   replaces the recipe's Spring Boot version
  *   --out DIRECTORY  keeps the release there, and reuses what it already has
  */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
 import { beforeAll, test } from 'vitest';
 import { root } from '../../../scripts/project.mjs';
 import { version } from '../../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
-import { folder, run } from '../../harness/install.ts';
-import { fullTest, suiteOptions } from '../../harness/suite.ts';
+import { cache, folder, run } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
+import { fullTest, isShort, suiteOptions } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
-import { isRunning, release } from '../support.ts';
+import { codeBlock, isRunning, release } from '../support.ts';
 import { environment, home, launch, startMirror } from './support.ts';
 
 const options = suiteOptions({ boot: { type: 'string' }, out: { type: 'string', default: join(home, 'release') } });
+const OLDEST_BOOT = '3.2.0';
 const QUICK = '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC';
 const executable = fileNameOf(ownTarget());
 const artifact = (suffix: string) => join(options.out, `samsa-junit-${version}${suffix}`);
@@ -62,17 +65,16 @@ function edit(path: string, change: (text: string) => string): void {
 }
 
 /** Copies the recipe. Returns the directory of the copy and its test directory. */
-function copyRecipe(name: string, changePom: (pom: string) => string): [string, string] {
+function copyRecipe(name: string, changePom: (pom: string) => string, boot = options.boot): [string, string] {
   const directory = join(home, name);
   cpSync(join(root, 'docs', 'recipes', 'spring-boot'), directory, { recursive: true });
   const pom = join(directory, 'pom.xml');
   edit(pom, changePom);
-  if (options.boot !== undefined) edit(pom, (text) => text.replace(/(?<=<version>)[^<]+/, options.boot!));
-  // Spring Boot 3 has no Kafka starter.
-  if (options.boot?.startsWith('3.')) {
-    edit(pom, (text) =>
-      text.replace(/boot(<\/groupId>\s*<artifactId>)spring-boot-starter-kafka/, 'kafka$1spring-kafka'),
-    );
+  if (boot !== undefined) edit(pom, (text) => text.replace(/(?<=<version>)[^<]+/, boot));
+  // The Kafka starter is new in Spring Boot 4.
+  if (boot !== undefined && Number.parseInt(boot, 10) < 4) {
+    const kafka = '<groupId>org.springframework.kafka</groupId><artifactId>spring-kafka';
+    edit(pom, (text) => text.replace('starter-kafka', `starter</artifactId></dependency><dependency>${kafka}`));
   }
   return [directory, join(directory, 'src', 'test', 'java', 'shop')];
 }
@@ -130,15 +132,20 @@ function switchToEmbeddedKafka(tests: string): void {
   }
 }
 
+/** Adds the seven tests that were written for `@EmbeddedKafka`. */
+function addReplacementTests(directory: string, tests: string): void {
+  const source = join(root, 'integrations', 'jvm', 'src', 'test');
+  cpSync(join(source, 'java', 'spring'), tests, { recursive: true });
+  const properties = join('resources', 'placeholders.properties');
+  cpSync(join(source, properties), join(directory, 'src', 'test', properties));
+}
+
 for (const annotation of ['@EmbeddedKafka', '@SamsaTest']) {
   fullTest(`replacement: the same tests pass with ${annotation}`, () => {
     const isOriginal = annotation === '@EmbeddedKafka';
     const [directory, tests] = copyRecipe(`replacement-${annotation.slice(1)}`, isOriginal ? withoutJar : withJar);
-    const source = join(root, 'integrations', 'jvm', 'src', 'test');
     rmSync(tests, { recursive: true });
-    cpSync(join(source, 'java', 'spring'), tests, { recursive: true });
-    const properties = join('resources', 'placeholders.properties');
-    cpSync(join(source, properties), join(directory, 'src', 'test', properties));
+    addReplacementTests(directory, tests);
     if (isOriginal) switchToEmbeddedKafka(tests);
     return passes(directory, 7);
   });
@@ -151,3 +158,52 @@ fullTest('comparison: the recipe with @EmbeddedKafka', () => {
 });
 
 fullTest('comparison: the recipe with @SamsaTest', () => passes(copyRecipe('recipe', withJar)[0], 3));
+
+function copyRecipeForBoot(boot: string): [string, string] {
+  const [directory, tests] = copyRecipe(`boot-${boot}`, withJar, boot);
+  // This test calls a method of `KafkaTestUtils` that older versions lack.
+  rmSync(join(tests, 'InvoiceTest.java'));
+  return [directory, tests];
+}
+
+test(`Spring Boot ${OLDEST_BOOT}, the oldest supported version, passes`, () => {
+  const [directory, tests] = copyRecipeForBoot(OLDEST_BOOT);
+  addReplacementTests(directory, tests);
+  if (!isShort) cpSync(folder('packaging/jvm', 'spring'), tests, { recursive: true });
+  // This Boot's own Surefire reports all repetitions of a test under one name, so they could not be counted.
+  return passes(directory, isShort ? 8 : 19, '-Dmaven-surefire-plugin.version=3.6.1');
+});
+
+test.each(isShort ? ['3.0.13'] : ['3.0.13', '2.7.18'])('Spring Boot %s fails with advice that works', async (boot) => {
+  const [directory, tests] = copyRecipeForBoot(boot);
+  cpSync(folder('packaging/jvm', 'OldBootTest.java'), join(tests, 'OldBootTest.java'));
+  const { code, log } = await maven(directory).exited;
+  assert.equal(code, 1);
+  assert.doesNotMatch(log, /IncompatibleClassChangeError|NoClassDefFoundError/);
+  assert.match(log, /SamsaException:\s+@SamsaTest needs .*Spring Boot 3\.2/);
+  assert.match(log, /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.* in shop\.OldBootTest/);
+});
+
+test.each(isShort ? ['build.gradle'] : ['build.gradle', 'build.gradle.kts'])('Gradle: %s passes', async (file) => {
+  installProgram('gradle');
+  const page = 'docs/quick-start-java.md';
+  const cwd = join(home, `project-${file}`);
+  const tests = join(cwd, 'src', 'test', 'java');
+  mkdirSync(tests, { recursive: true });
+  writeFileSync(join(tests, 'OrderTest.java'), codeBlock(page, 'java', 'class OrderTest'));
+  // Where the page uses the published jar, test this commit instead.
+  const build = codeBlock(page, 'kotlin', 'samsa-junit');
+  writeFileSync(join(cwd, file), build.replace(/mavenCentral\(\)(?!\s+mavenLocal)/, 'mavenLocal()\n$&'));
+  const repository = join(cwd, 'repository');
+  const [, group = ''] = /<groupId>(.*?)</.exec(readFileSync(artifact('.pom'), 'utf8'))!;
+  for (const path of [artifact('.jar'), artifact('.pom')]) {
+    cpSync(path, join(repository, ...group.split('.'), 'samsa-junit', version, basename(path)));
+  }
+  const gradle = run('sh', ['-c', 'command -v gradle']).trim();
+  const args = ['--no-daemon', '--gradle-user-home', join(cache, 'gradle'), `-Dmaven.repo.local=${repository}`];
+  const { code, log } = await launch([gradle, ...args, 'test'], { cwd, env: { ...env, JAVA_TOOL_OPTIONS: QUICK } })
+    .exited;
+  assert.equal(code, 0, log);
+  const report = readFileSync(join(cwd, 'build', 'test-results', 'test', 'TEST-OrderTest.xml'), 'utf8');
+  assert.match(report, /tests="1" skipped="0" failures="0" errors="0"/);
+});

@@ -28,6 +28,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Inherited
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
+// In a single @ExtendWith, both classes would have to load before the check could run.
+@ExtendWith(VersionCheck.class)
 @ExtendWith(SamsaExtension.class)
 public @interface SamsaTest {
   /** Starts a {@link SamsaCluster} of this size. By default there is a single broker, which cannot be killed. */
