@@ -16,6 +16,7 @@ await consume('shipping', { topic: 'orders', fromBeginning: true });
 await consume('newsletter', { topic: 'customers' });
 
 console.log(`The console is at ${broker.httpUrl}, and Kafka at ${broker.bootstrapServers}. Press Ctrl-C to stop.`);
+console.log('Open the orders topic and click Live. Then look at Schemas and Findings.');
 if (process.stdout.isTTY) openInBrowser(`${broker.httpUrl}/#/topics/orders`);
 
 const printed = new Set<string>();
