@@ -19,8 +19,9 @@ export interface Report {
   readonly runs: readonly RunResult[];
 }
 
+/** Expands tabs, such as those of a Java stack trace, which would otherwise be escaped as control characters. */
 export function section(heading: string, lines: readonly string[]): string[] {
-  return lines.length === 0 ? [] : ['', heading, ...lines.map((line) => `  ${line}`)];
+  return lines.length === 0 ? [] : ['', heading, ...lines.map((line) => `  ${line.replaceAll('\t', '    ')}`)];
 }
 
 export function remarksOn({ summary, notes }: RunResult): string {
