@@ -112,6 +112,9 @@ async function runAll(setup: Setup, progress: Output, runs: RunResult[], replayO
   reportIgnored(flags.ignore ?? [], reference, progress);
   const { profile } = reference;
   const trials = flags.replay === undefined ? plan(profile, flags.runs) : replay(profile, flags.replay, flags.runs);
+  if (flags.replay !== undefined && trials.length > 1) {
+    progress.line(`Repeating the fault up to ${trials.length} times, because a run can miss a race`);
+  }
   for (const [index, trial] of trials.entries()) {
     const startedMs = clock.now();
     const outcome = await runTrial(setup, reference, trial);
