@@ -68,8 +68,9 @@ test.skipIf('repository' in packageJson)('guides and recipes name the published 
 });
 
 test.skipIf('repository' in packageJson)('a quick start uses an optional registry only once it is enabled', () => {
-  expect(read('docs/quick-start-python.md') + read('docs/installing.md')).not.toContain('pip install samsa-kafka');
+  const pages = ['docs/quick-start-python.md', 'integrations/python/README.md'];
+  for (const page of [...pages, 'docs/installing.md']) expect(read(page)).not.toContain('pip install samsa-kafka');
   prepare('7.8.10', { pypi: true });
-  expect(read('docs/quick-start-python.md')).toContain('pip install samsa-kafka');
+  for (const page of pages) expect(read(page)).toContain('pip install samsa-kafka');
   expect(read('docs/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');
 });

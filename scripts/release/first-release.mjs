@@ -146,7 +146,12 @@ ${shell('python3 -m venv .venv', 'source .venv/bin/activate', 'pip install samsa
 ${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`;
   /** @type {Edit[]} */
   const edits = [];
-  if (pypi) edits.push(['docs/quick-start-python.md', INSTALL_SECTION, python]);
+  if (pypi) {
+    edits.push(
+      ['docs/quick-start-python.md', INSTALL_SECTION, python],
+      ['integrations/python/README.md', /^To install it, .*/m, 'To install it, run `pip install samsa-kafka`.'],
+    );
+  }
   if (maven) {
     edits.push(
       ['docs/quick-start-java.md', INSTALL_SECTION, java],
