@@ -39,7 +39,7 @@ import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { replacedSegments } from './recovery/replaced-segments.ts';
-import { markLoss, type SegmentPart, salvage, startsIntact, unusedSalvagePath } from './recovery/salvage.ts';
+import { type SegmentPart, salvage, startsIntact, unusedSalvagePath } from './recovery/salvage.ts';
 import { readCheckpoint, removeCheckpoint, type SegmentCheckpoint } from './recovery/segment-checkpoint.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -711,13 +711,7 @@ class LogLoader {
       `part of the log was truncated, because it follows corrupt or unwritten data; read it with: ` +
         `samsa dump-log --print-data-log ${kept}`,
     );
-    if (this.#hasCutIntactBatches || !(await startsIntact(segment, part))) return;
-    this.#hasCutIntactBatches = true;
-    const { fs, directory, config, isOnlyReplica } = this.#options;
-    // A durable log has not acknowledged its unflushed records, and a replicated one refetches them.
-    if (!isOnlyReplica || config.flushMessages === 1) return;
-    await markLoss(fs, directory);
-    await fs.syncDirectory(directory);
+    this.#hasCutIntactBatches ||= await startsIntact(segment, part);
   }
 
   /**

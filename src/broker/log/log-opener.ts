@@ -150,7 +150,6 @@ export class LogOpener {
       timeBudget: this.#timeBudget,
       preparedMemory: this.#preparedMemory,
       isNew,
-      isOnlyReplica: this.#options.isOnlyReplica?.(topicPartition),
       minCheckpointBytes: this.#options.minCheckpointBytes,
       recoveryPoint: home.recoveryPoint(topicPartition),
       logStartOffset: home.logStart(topicPartition),

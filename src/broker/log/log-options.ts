@@ -72,8 +72,6 @@ export interface LogOptions {
   readonly missingBytesOnDisk?: () => number;
   /** The size from which the active segment gets a `SegmentCheckpoint`. */
   readonly minCheckpointBytes?: number | undefined;
-  /** Whether the partition has no other replica from which to refetch what recovery truncates. */
-  readonly isOnlyReplica?: boolean | undefined;
   /** True if the log's directory has just been created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

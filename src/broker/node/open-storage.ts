@@ -148,8 +148,6 @@ function openLogs(
       const registration = metadata.image().topicsByName.get(topic)?.partitions.get(partition);
       return registration === undefined || registration.isr.length < registration.replicas.length;
     },
-    isOnlyReplica: ({ topic, partition }) =>
-      metadata.image().topicsByName.get(topic)?.partitions.get(partition)?.replicas.length === 1,
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxOpenFiles: config.samsaLogMaxOpenFiles,
     recoveryParallelism: config.numRecoveryThreadsPerDataDir * config.logDirs.length,

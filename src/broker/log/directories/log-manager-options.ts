@@ -47,8 +47,6 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly assignedLogs?: (directoryId: string) => readonly TopicIdPartition[];
   /** Whether this broker's replica is in the ISR. Default: true. */
   readonly isInSync?: (log: { readonly topicId: string; readonly topicPartition: TopicPartition }) => boolean;
-  /** See `LogOptions.isOnlyReplica`. Default: false. */
-  readonly isOnlyReplica?: (tp: TopicPartition) => boolean;
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
   /**
