@@ -102,6 +102,8 @@ async function pemIdentity(prefix: string, keystore: KeyStoreConfig) {
   const pem = (await read(`${prefix}ssl.keystore.location`, location)).toString();
   if (pem.includes('PRIVATE KEY-----')) return { cert: pem, key: pem, ...passphrase };
   if (keyLocation === null) {
+    // A file that has no certificate either is the wrong file, and adding a key would not help.
+    pemCertificates(`${prefix}ssl.keystore`, pem);
     throw new ConfigError(
       `${prefix}ssl.keystore.location=${location} holds no private key; add it to the file, or set ssl.key.location.`,
     );
