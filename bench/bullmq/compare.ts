@@ -97,7 +97,7 @@ const SYSTEMS: Record<string, (mode: Mode) => Promise<Server>> = {
   },
 
   async bullmq({ appendfsync }) {
-    npmInstall('.');
+    npmInstall('../bench/bullmq');
     const { Queue, Worker } = await import('bullmq');
     const connection = { host: '127.0.0.1', port: await freePort() };
     const dir = mkdtempSync(join(options.folder, 'samsa-bench-redis-'));
