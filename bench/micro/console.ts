@@ -7,6 +7,9 @@ import { fill, largeTopic } from '../../compat-tests/features/console/data.ts';
 import { startBroker } from '../../compat-tests/harness/broker.ts';
 import { launchChromium } from '../../compat-tests/harness/chromium.ts';
 
+/** Defined in the page by `watchFor`. */
+declare const paintedMs: Record<string, number>;
+
 const attempts = 8;
 
 const browser = await launchChromium();
@@ -26,7 +29,7 @@ async function timesOfVisit() {
   await context.addInitScript(watchFor([link, message]));
   const page = await context.newPage();
   const painted = async (selector: string) =>
-    Number(await (await page.waitForFunction(`paintedMs[${JSON.stringify(selector)}]`)).jsonValue());
+    Number(await (await page.waitForFunction((key) => paintedMs[key], selector)).jsonValue());
   await page.goto(broker.url);
   const firstPage = await painted(link);
   await page.locator(link).click();
