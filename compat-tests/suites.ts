@@ -495,6 +495,7 @@ const features: Suites = {
     does: 'a group of 1,000 members settles; memory use of 10,000 groups',
     tier: 'nightly',
     files: ['features/groups/scale.test.ts'],
+    isAlone: true,
   },
 };
 
@@ -563,6 +564,7 @@ const load: Suites = {
     tier: 'nightly',
     files: ['load/churn.test.ts'],
     short: '--short',
+    isAlone: true,
   },
   fairness: {
     does: 'heavy requests from one client do not stall others',
