@@ -27,7 +27,10 @@ async function findings(world: TieredCluster) {
 
 it('intact batches that the only replica has set aside are a warning, and the broker stays healthy', async () => {
   const world = await afterPowerFailure(1, flipInFirstBatch);
-  expect(await findings(world)).toMatchObject([{ status: 'warning', text: expect.stringContaining('orders-0') }]);
+  const text = expect.stringMatching(/set aside intact records.*orders-0/);
+  // The corrupt batch and the intact ones are in separate files.
+  const advice = expect.stringContaining('--print-data-log /data/orders-0/*.log.salvage*');
+  expect(await findings(world)).toMatchObject([{ status: 'warning', text, advice }]);
   expect(world.leader().broker.problems()).toEqual([]);
 });
 
