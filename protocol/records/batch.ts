@@ -266,8 +266,8 @@ export class BatchView {
 
 /**
  * The complete batches in `[start, end)`. An incomplete one at the end is ignored. Throws `CORRUPT_MESSAGE` for an
- * invalid size, magic or base offset, and `INVALID_RECORD` for a producer ID outside ±(2^53 − 1). Does not check
- * checksums; use `isValid`.
+ * invalid size, magic or base offset. A producer ID outside ±(2^53 − 1) is `INVALID_RECORD` in an intact batch, and
+ * `CORRUPT_MESSAGE` otherwise. No other checksums are verified; use `isValid`.
  * @example for (const batch of batches(bytes)) console.log(batch.baseOffset, batch.isValid());
  */
 export function* batches(buffer: Buffer, start = 0, end = buffer.length): Generator<BatchView> {
@@ -303,6 +303,7 @@ function batchAt(buffer: Buffer, at: number, end = buffer.length): BatchView | u
   if (!Number.isSafeInteger(offset)) throw corrupt(at, `invalid base offset ${buffer.readBigInt64BE(at)}`);
   const batch = new BatchView(buffer, at);
   if (!Number.isSafeInteger(batch.producerId)) {
+    if (!batch.isValid()) throw corrupt(at, 'an invalid checksum');
     const exact = buffer.readBigInt64BE(at + PRODUCER_ID);
     throw new KafkaError('INVALID_RECORD', `the batch at byte ${at} has producer ID ${exact}, outside ±(2^53 − 1)`);
   }

@@ -7,8 +7,8 @@ import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, values } fro
 const RECORDS = 12;
 const PER_SEGMENT = 4;
 const BATCH_BYTES = batch(['v0']).length;
-/** The bytes of the base offset, length, magic, last offset delta and max timestamp. */
-const HEADER_BYTES = [0, 5, 7, 8, 10, 11, 16, 23, 24, 26, 40, 42];
+/** The bytes of the base offset, length, magic, last offset delta, max timestamp and producer ID. */
+const HEADER_BYTES = [0, 5, 7, 8, 10, 11, 16, 23, 24, 26, 40, 42, 43];
 
 /** Calls `check` for each flipped bit in the batch at `offset`. Returns the faults that it reports. */
 async function withEachFlip(offset: number, check: (log: Log) => Promise<string | undefined>): Promise<string[]> {

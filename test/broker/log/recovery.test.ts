@@ -36,9 +36,7 @@ describe('recovery', () => {
     }
   });
 
-  it('truncates the log at a corrupt batch, whichever byte is corrupt, and drops the later segments', {
-    tags: 'both',
-  }, async () => {
+  it('truncates the log at a corrupt batch, whichever byte is corrupt, and drops the later segments', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
@@ -49,7 +47,6 @@ describe('recovery', () => {
     );
     // Corrupt each byte of the second batch, except the base offset and the epoch, which the CRC does not cover.
     for (let at = size + 16; at < size * 2; at++) {
-      if (!isTried(at, 7)) continue;
       await fs.remove(DIRECTORY);
       await fs.makeDirectory(DIRECTORY);
       for (const [name, bytes] of files) await fs.writeFile(`${DIRECTORY}/${name}`, bytes);

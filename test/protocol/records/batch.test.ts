@@ -222,8 +222,11 @@ describe('malformed batches', () => {
     expect([...batches(patched(8, '7fffffff'))]).toEqual([]);
   });
 
-  it('a producer ID above 2^53 is rejected', () => {
-    expect(() => [...batches(patched(43, '7fffffffffffffff'))]).toThrowError(invalid);
+  it('a producer ID above 2^53 is rejected, as corruption unless the checksum matches', () => {
+    const batch = patched(43, '7fffffffffffffff');
+    expect(() => [...batches(batch)]).toThrowError(corrupt);
+    batch.writeUInt32BE(crc32c(batch.subarray(21)), 17);
+    expect(() => [...batches(batch)]).toThrowError(invalid);
   });
 
   it.each([

@@ -47,10 +47,13 @@ it.each([
   expect((await fs.stat(pathOf(2, '.log.salvage'))).size).toBe(2 * SIZE);
 });
 
-it('the old segments stay if the compacted one is corrupt', async () => {
+it.each([
+  ['record', 3 * SIZE - 2],
+  ['producer ID', 2 * SIZE + 43],
+])('the old segments stay if the compacted one has a corrupt %s', async (_, at) => {
   const fs = await copiedTwice();
   const bytes = await fs.readFile(pathOf(0, '.log'));
-  await fs.writeFile(pathOf(0, '.log'), bytes.fill('!', 3 * SIZE - 2, 3 * SIZE - 1));
+  await fs.writeFile(pathOf(0, '.log'), bytes.fill('!', at, at + 1));
   expect((await start(fs, COMPACTED)).log.segmentCount).toBe(4);
 });
 
