@@ -90,14 +90,13 @@ test('verify does not need memory for each backup that shares a segment', { tags
     id: 'B'.repeat(22),
     startOffset: at,
     nextOffset: at + 1,
-
     sizeBytes: 1,
     sha256: '',
   }));
   const partitions = [{ startOffset: 0, endOffset: 1000, segments }];
   const topics = [{ name: 't', topicId: 'A'.repeat(22), role: 'data', configs: {}, partitions }];
   // The cast leaves out the fields of a manifest that `verify` does not read.
-  const backup = { topics, acls: [], quotas: [], offsets: [], groupConfigs: [] } as unknown as Backup;
+  const backup = { topics, acls: [], quotas: [], offsets: [], groupConfigs: [], omissions: [] } as unknown as Backup;
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Archive.prototype, 'contents').mockResolvedValue({ ids, clusterId: 'c', damagedIndex: undefined });
   vi.spyOn(Archive.prototype, 'readBackup').mockResolvedValue(backup);
