@@ -48,6 +48,7 @@ test('a name that contains a newline cannot add a table row or break column alig
 test("Samsa's own colour codes are the only escape sequences that are written to a terminal unescaped", () => {
   // In newer Node.js versions, `styleText` checks the real standard output for colour support.
   vi.stubEnv('FORCE_COLOR', '1');
+  vi.stubEnv('NO_COLOR', undefined);
   onTestFinished(() => void vi.unstubAllEnvs());
   const terminal = stream(true);
   const output = new Output(terminal, false);

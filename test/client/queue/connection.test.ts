@@ -108,6 +108,8 @@ test('Read permission on the group and topic is enough to use a queue, unless th
   await expect(failureOf('hers', { ...asAlice, attempts: 3 })).rejects.toThrow('DescribeConfigs and AlterConfigs');
   let isDone = false;
   const worker = open('hers', asAlice).process(() => (isDone = true));
+  // A second warning follows, about the retry topic.
+  worker.on('warning', () => {});
   const [warning] = await once(worker, 'warning');
   expect(warning.message).toContain('the new queue skips messages that were sent before now');
   await expect.poll(async () => (await broker.produce('hers', { value: 'v' })) && isDone).toBe(true);
