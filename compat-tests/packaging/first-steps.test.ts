@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeAll, test } from 'vitest';
+import { beforeAll, test } from 'vitest';
 import { root } from '../../scripts/project.mjs';
 import { killGroup, onExit, removeDirectory, temporaryDirectory } from '../harness/cleanup.ts';
 import { outputOf } from '../harness/commands.ts';
@@ -48,7 +48,6 @@ beforeAll(() => {
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
 });
-afterEach(() => removeDirectory(join(clone, 'samsa-data')));
 
 test('npm run demo finds the bug as the pages show, and the commands that it prints pass the fix', async () => {
   const shell = (line: string) => outputOf(['sh', '-c', `${line} 2>&1`], { cwd: clone, env: clutter });
@@ -88,10 +87,10 @@ test('npm run demo:console serves the console with live orders, a schema, and th
 
 test.each(Object.entries(pages))('%s', follow);
 
-fullTest('README.md after npm version', async () => {
+fullTest('the same pages after npm version', async () => {
   writeFileSync(join(clone, 'CHANGELOG.md'), '## Unreleased\n');
   run(process.execPath, ['scripts/release/version.mjs', 'prepare', 'git@github.com:example/samsa.git'], { cwd: clone });
-  await follow('README.md', pages['README.md']);
+  for (const [page, printed] of Object.entries(pages)) await follow(page, printed);
 });
 
 /** The last line of the README's code block. After the first release, the lines before it clone the repository. */
@@ -100,6 +99,7 @@ function demoUnder(heading: string): string {
 }
 
 async function follow(page: string, printed: string[]): Promise<void> {
+  removeDirectory(join(clone, 'samsa-data'));
   const [port, httpPort] = [await freePort(), await freePort()];
   const env = {
     ...process.env,
@@ -114,9 +114,10 @@ async function follow(page: string, printed: string[]): Promise<void> {
     .replaceAll(':9092', `:${port}`)
     .replaceAll(':8082', `:${httpPort}`);
   const blocks = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
+  const cwd = text.includes('Create a project outside any other') ? temporaryDirectory('new-project') : clone;
   const paste = () => {
     const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language!, block!))].join('\n');
-    const done = spawnSync('bash', ['-c', script], { cwd: clone, env, encoding: 'utf8', timeout: pageLimitMs });
+    const done = spawnSync('bash', ['-c', script], { cwd, env, encoding: 'utf8', timeout: pageLimitMs });
     if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
     for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
   };

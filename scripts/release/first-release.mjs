@@ -103,13 +103,15 @@ You can also start from the source.`,
     [
       'docs/quick-start-node.md',
       INSTALL_SECTION,
-      shell(
-        'mkdir hello-samsa',
-        'cd hello-samsa',
-        'npm init -y',
-        'npm install kafkajs',
-        'npm install --save-dev vitest samsa-kafka',
-      ),
+      `Create a project outside any other, because Vitest also looks for its config in parent directories:
+
+${shell(
+  'mkdir hello-samsa',
+  'cd hello-samsa',
+  'npm init -y',
+  'npm install kafkajs',
+  'npm install --save-dev vitest samsa-kafka',
+)}`,
     ],
     ['docs/quick-start-docker.md', /^.*\n\n```sh\ndocker build .*/m, '```sh'],
     [
