@@ -162,7 +162,7 @@ const comparison: Suites = {
   },
   'dump-log': {
     does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/dump-log/dump-log.test.ts'],
     short: '--damages 200',
   },
@@ -435,7 +435,7 @@ const features: Suites = {
   },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/http/many.test.ts'],
     short: '--records 36',
   },
@@ -550,7 +550,7 @@ const diagnostics: Suites = {
 const load: Suites = {
   bench: {
     does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['load/bench.test.ts'],
     short: '--short',
   },
