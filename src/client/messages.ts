@@ -8,11 +8,13 @@ import {
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/samsa/scheduling.ts';
+import { fromBase64 } from '../common/collections/base64.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { IntegerSet } from '../common/collections/safe-keys.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
 
-export type MessageBytes = string | Uint8Array;
+/** Text, bytes, or one of the wrappers that `samsa consume --json` prints. */
+export type MessageBytes = string | Uint8Array | { readonly base64: string } | { readonly json: unknown };
 
 /** Headers as an ordered list, or as an object in which a repeated key maps to an array. */
 export type HeadersOf<V> =
@@ -101,15 +103,24 @@ function headerName(name: string): string {
   return wellFormed('header name', name);
 }
 
-function toBytes(what: string, bytes: MessageBytes | null | undefined): Buffer | null {
+export function toBytes(what: string, bytes: MessageBytes | null | undefined): Buffer | null {
   if (bytes === null || bytes === undefined) return null;
   if (typeof bytes === 'string') return Buffer.from(wellFormed(what, bytes));
-  if (!ArrayBuffer.isView(bytes)) {
-    throw new TypeError(
-      `a message's ${what} must be a string or bytes, not ${kindOf(bytes)}; convert it with String or JSON.stringify`,
-    );
-  }
+  if (!ArrayBuffer.isView(bytes)) return unwrapped(what, bytes);
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+function unwrapped(what: string, given: object): Buffer {
+  const isWrapper = Object.keys(given).length === 1;
+  if (isWrapper && 'json' in given) return Buffer.from(JSON.stringify(given.json));
+  if (isWrapper && 'base64' in given && typeof given.base64 === 'string') {
+    const bytes = fromBase64(given.base64);
+    if (bytes === null) throw new TypeError(`a message's ${what} is not base64`);
+    return bytes;
+  }
+  throw new TypeError(
+    `a message's ${what} must be a string or bytes, not ${kindOf(given)}; convert it with String or JSON.stringify`,
+  );
 }
 
 /** Rejects lone surrogates, which `Buffer.from` would silently replace with U+FFFD. */

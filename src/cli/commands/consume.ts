@@ -12,7 +12,7 @@ import { PartitionReader, type ReadBatch } from '../../client/consume/partition-
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
-import { toJsonMessage } from '../../services/http/messages/messages.ts';
+import { toExportedMessage } from '../../services/http/messages/messages.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
 import { parseOffset, type Session, UsageError } from './session.ts';
@@ -203,7 +203,7 @@ function printer(session: Session, flags: ConsumeFlags): Print {
 function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
   if (output.isJson) {
     const values = flags.values ?? 'text';
-    return (messages) => output.raw(messages.map((message) => `${toJsonMessage(message, values)}\n`).join(''));
+    return (messages) => output.raw(messages.map((message) => `${toExportedMessage(message, values)}\n`).join(''));
   }
   const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
   return (messages) => output.raw(Buffer.concat(messages.map(format)));

@@ -1,7 +1,5 @@
 /** Implements `samsa produce`, which reads text or JSON lines from standard input and sends them as messages. */
-import { isUtf8 } from 'node:buffer';
 import { addAbortSignal, Readable } from 'node:stream';
-import { Ajv } from 'ajv';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
@@ -9,11 +7,8 @@ import type { Message } from '../../client/messages.ts';
 import { Producer } from '../../client/produce/producer.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
 import { withoutUnit } from '../../common/config/units.ts';
-import { runToEnd } from '../../common/platform/workers/executor.ts';
-import { parseKeepingText } from '../../services/http/json/json-skeleton.ts';
-import { isJsonValue } from '../../services/http/json/json-values.ts';
-import { type JsonRecord, toMessage } from '../../services/http/messages/messages.ts';
-import { bytes as bytesSchema, headers as headersSchema } from '../../services/http/open-api/schemas.ts';
+import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
+import { toMessage } from '../../services/http/messages/messages.ts';
 import { unescaped } from './message-format.ts';
 import { type SchemaFlags, Schemas } from './schemas.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
@@ -156,44 +151,12 @@ function lacksSchema(where: string, part: string, flag: string): UsageError {
   return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
 }
 
-/**
- * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.
- */
-type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
-
-const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
-/** The properties that `samsa consume --json` prints. */
-const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
-const ajv = new Ajv({ strict: false });
-const isMessage = ajv.compile<JsonLine>({
-  type: 'object',
-  properties: {
-    key: bytesSchema,
-    value: bytesSchema,
-    headers: headersSchema,
-    timestamp: { type: 'integer', minimum: -1, maximum: Number.MAX_SAFE_INTEGER },
-    keySchema: usedSchema,
-    valueSchema: usedSchema,
-  },
-});
-
-function parseJson(line: Buffer, where: string): JsonLine {
-  if (!isUtf8(line)) throw new UsageError(`${where} is not UTF-8; write bytes as {"base64": …}`);
-  let value: unknown;
+function parseJson(line: Buffer, where: string) {
   try {
-    value = runToEnd(parseKeepingText(line.toString(), isJsonValue));
+    return parseJsonLine(line, where);
   } catch (cause) {
-    throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw cause instanceof SyntaxError ? new UsageError(cause.message, { cause }) : cause;
   }
-  if (isMessage(value)) {
-    // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,
-    // making it a tombstone.
-    const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
-    if (unknown === undefined) return value;
-    throw new UsageError(`${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`);
-  }
-  const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
-  throw new UsageError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
 }
 
 /**

@@ -28,6 +28,7 @@ import { toBytes, toHeaders } from '../http/json/json-values.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
 import type { InitAcl, InitSchema, InitState, InitTopic, InitUser } from './init-state.ts';
+import { withFileRecords } from './records-file.ts';
 import { type Path, placeIn, type Source } from './source.ts';
 
 export interface Declared {
@@ -96,8 +97,19 @@ const validate = new Ajv({
   code: { optimize: false },
 }).compile<InitState>(initSchema);
 
-/** Checks the content against the JSON Schema. */
+/** Checks the content against the JSON Schema, and replaces each `recordsFile` with its records. */
 export function validated(source: Source): InitState {
+  const state = matchingSchema(source);
+  const topics = state.topics?.map((topic, at) =>
+    checked(
+      () => withFileRecords(topic, source.directory),
+      () => placeIn(source, ['topics', at, 'recordsFile']),
+    ),
+  );
+  return { ...state, ...(topics && { topics }) };
+}
+
+function matchingSchema(source: Source): InitState {
   const { content } = source;
   if (validate(content)) return content;
   const { instancePath, keyword, params } = validate.errors!.at(-1)!;

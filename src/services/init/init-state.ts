@@ -1,5 +1,6 @@
 /** The content of an init file. `init.schema.json` describes the same format. */
 
+import type { HeadersOf } from '../../client/messages.ts';
 import type { BrokerConfigs, TopicConfigs } from '../../common/config/config-types.ts';
 import type { SchemaChoice } from '../schema-registry/wire.ts';
 
@@ -26,13 +27,20 @@ export interface InitTopic {
   readonly configs?: TopicConfigs;
   readonly keySchema?: SubjectChoice;
   readonly valueSchema?: SubjectChoice;
-  readonly records?: readonly {
-    readonly key?: Bytes;
-    readonly value?: Bytes;
-    readonly headers?: Readonly<Record<string, Bytes | readonly Bytes[]>>;
-    readonly partition?: number;
-    readonly timestamp?: number;
-  }[];
+  readonly records?: readonly InitRecord[];
+  /** A file with the output of `samsa consume --json`. Its records come before `records`. */
+  readonly recordsFile?: string;
+}
+
+export interface InitRecord {
+  readonly key?: Bytes;
+  readonly value?: Bytes;
+  readonly headers?: HeadersOf<Bytes>;
+  readonly partition?: number;
+  readonly timestamp?: number;
+  /** `topic` and `offset` are ignored. They are allowed because `samsa consume --json` prints them. */
+  readonly topic?: string;
+  readonly offset?: number;
 }
 
 export interface InitSchema {

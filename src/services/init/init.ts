@@ -372,7 +372,7 @@ function adviceFor(error: string): string {
   if (error.endsWith('_AUTHORIZATION_FAILED')) return `; ${SUPER_USER_ADVICE}`;
   const isTooLarge = error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE';
   return isTooLarge
-    ? "; all seed records for a partition are written as one batch, so raise the topic's max.message.bytes"
+    ? "; seed records are written in batches of up to 512 KiB, so raise the topic's max.message.bytes"
     : '';
 }
 

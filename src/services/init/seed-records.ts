@@ -7,15 +7,19 @@ import type { Cluster } from '../../client/cluster.ts';
 import { Fetcher } from '../../client/consume/fetch.ts';
 import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { type Message, toRecord } from '../../client/messages.ts';
+import { type Message, recordSizeBound, toRecord } from '../../client/messages.ts';
 import { appendOnce } from '../../client/produce/conditional-append.ts';
 import { partitionForKey } from '../../client/produce/partitioner.ts';
 import type { DeclaredTopic } from './declarations.ts';
 
+const BATCH_BYTES = 512 * 1024;
+/** How many records are compared to recognize a partition's seed records. One fetch must be able to return them. */
+const COMPARED_RECORDS = 1000;
+
 /**
- * Makes one attempt to write a topic's seed records; call it again after a transient failure. Each partition's records
- * are written as one batch, so a partition has either all of its seed records or none. A topic that has ever contained
- * other records is left unchanged.
+ * Makes one attempt to write a topic's seed records; call it again after a transient failure. Every attempt forms the
+ * same batches, so it can continue after the last one that was written. A topic that has ever contained other records is
+ * left unchanged.
  * @param encode encodes the records with the topic's schemas
  */
 export async function seedRecords(
@@ -32,7 +36,7 @@ export async function seedRecords(
   if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
   if (failure !== undefined) throw failure;
 
-  const batches = partitions.map((): NewRecord[] => []);
+  const placed = partitions.map((): NewRecord[] => []);
   const nowMs = cluster.ports.clock.now();
   for (const message of await encode()) {
     const record = toRecord(message, nowMs);
@@ -43,15 +47,36 @@ export async function seedRecords(
         `${topic} has no partition ${partition}; its partition count is ${partitions.length}`,
       );
     }
-    batches[partition]!.push(record);
+    placed[partition]!.push(record);
   }
   const ends = partitions.map((each) => found.get(partitionName(each))!);
-  if (ends.some((end, partition) => end !== 0 && end !== batches[partition]!.length)) return;
-  for (const each of partitions) {
-    if (ends[each.partition] !== 0 && !(await startsWith(cluster, each, batches[each.partition]!))) return;
+  const batches = placed.map(batchesOf);
+  const isBetweenBatches = (end: number, partition: number): boolean =>
+    end === placed[partition]!.length || batches[partition]!.some(({ offset }) => offset === end);
+  if (!ends.every(isBetweenBatches)) return;
+  for (const each of partitions.filter(({ partition }) => ends[partition] !== 0)) {
+    if (!(await startsWith(cluster, each, batches[each.partition]![0]!.records.slice(0, COMPARED_RECORDS)))) return;
   }
-  const missing = partitions.filter(({ partition }) => ends[partition] === 0 && batches[partition]!.length > 0);
-  await Promise.all(missing.map((each) => appendOnce(cluster, each, 0, batches[each.partition]!)));
+  const appendMissing = async (place: TopicPartition): Promise<void> => {
+    for (const { offset, records: batch } of batches[place.partition]!) {
+      if (offset >= ends[place.partition]!) await appendOnce(cluster, place, offset, batch);
+    }
+  };
+  await Promise.all(partitions.map(appendMissing));
+}
+
+/** Splits a partition's records into batches, each with its base offset. */
+function batchesOf(records: readonly NewRecord[]) {
+  const batches: { offset: number; bytes: number; records: NewRecord[] }[] = [];
+  for (const [offset, record] of records.entries()) {
+    const [last, bytes] = [batches.at(-1), recordSizeBound(record)];
+    if (last === undefined || last.bytes + bytes > BATCH_BYTES) batches.push({ offset, bytes, records: [record] });
+    else {
+      last.bytes += bytes;
+      last.records.push(record);
+    }
+  }
+  return batches;
 }
 
 /** Whether the first records of the partition have the same keys and values as `batch`. */

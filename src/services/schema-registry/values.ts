@@ -3,7 +3,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
-import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
+import { type ConsumedMessage, headerEntries, type Message, toBytes } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schemas/schema-content.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -233,7 +233,7 @@ function* batchesOf(messages: readonly Message[], part: MessagePart) {
       yield batch;
       [batch, bytes] = [[], 0];
     }
-    const json = new Uint8Array(typeof given === 'string' ? Buffer.from(given) : given);
+    const json = new Uint8Array(toBytes(part, given)!);
     batch.push({ at, json });
     bytes += json.length;
   }

@@ -16,7 +16,9 @@ import {
   startBroker,
   startCluster,
 } from '../../../src/index.ts';
+import { validated } from '../../../src/services/init/declarations.ts';
 import { Init } from '../../../src/services/init/init.ts';
+import { fileSource } from '../../../src/services/init/source.ts';
 import { cli } from '../../cli/commands/support.ts';
 import * as api from '../../support/apis.ts';
 // Preload these modules. They are normally imported lazily, which is slow in tests because each module must be compiled
@@ -357,5 +359,58 @@ describe('errors report their location in the declared state', () => {
     ['a:1:1,b c:1:1', 'KAFKA_CREATE_TOPICS "b c:1:1": topics[1].name'],
   ])('rejects KAFKA_CREATE_TOPICS=%s', async (KAFKA_CREATE_TOPICS, message) => {
     await expect(Init.load(undefined, { KAFKA_CREATE_TOPICS })).rejects.toThrow(message);
+  });
+});
+
+describe('recordsFile', () => {
+  const line = (offset: number, more: object = {}) =>
+    JSON.stringify({ topic: 'old', partition: 7, offset, timestamp: 1000 + offset, key: 'a', value: 'tea', ...more });
+  const initWith = (lines: string[], more = '') => {
+    const yaml = `topics:\n  - { name: orders, partitions: 2, recordsFile: orders.jsonl, ${more} }`;
+    return join(directory({ 'init.yaml': yaml, 'orders.jsonl': `${lines.join('\r\n')}\n` }), 'init.yaml');
+  };
+  const large = Array.from({ length: 3000 }, (_, at) => line(at, { key: `k${at % 5}`, value: `${at}`.padEnd(1000) }));
+
+  test("loads several megabytes into fewer partitions, in each key's order", async () => {
+    const records = await (await start({ init: initWith(large) })).records('orders');
+    for (let key = 0; key < 5; key++) {
+      const history = records.filter((each) => `${each.key}` === `k${key}`).map(({ value }) => Number(`${value}`));
+      expect(history).toEqual(Array.from({ length: 600 }, (_, at) => at * 5 + key));
+    }
+  });
+
+  test('completes a load that was interrupted between two batches', async () => {
+    const lines = ['a', 'b', 'c'].map((letter, at) => line(at, { value: letter.repeat(400_000) }));
+    const storage = { directory: directory() };
+    await (await start({ storage, init: initWith(lines.slice(0, 1)) })).close();
+    const records = await (await start({ storage, init: initWith(lines) })).records('orders');
+    expect(records.map(({ value }) => `${value}`[0])).toEqual(['a', 'b', 'c']);
+  });
+
+  test('keeps old timestamps, and turns off retention by time', async () => {
+    const broker = await start({ init: initWith([line(0)]) });
+    expect(await broker.records('orders')).toMatchObject([{ timestamp: 1000 }]);
+    expect(await configOf(broker, 2, 'orders', 'retention.ms')).toBe('-1');
+  });
+
+  test('uses the current time if the topic declares its retention', async () => {
+    const broker = await start({ init: initWith([line(0)], 'configs: { retention.ms: 1h }') });
+    expect((await broker.records('orders'))[0]!.timestamp).toBeGreaterThan(Date.now() - 3_600_000);
+    expect(await configOf(broker, 2, 'orders', 'retention.ms')).toBe('3600000');
+  });
+
+  test('is part of the validated state, from which samsa chaos takes its input', async () => {
+    const { topics } = validated(await fileSource(initWith(['{"partition":7,"value":{"json":12345678901234567891}}'])));
+    expect(topics).toMatchObject([{ records: [{ partition: 1, value: '12345678901234567891' }] }]);
+    expect(topics![0]).not.toHaveProperty('recordsFile');
+  });
+
+  test.each([
+    ['{"value":', 'line 3 is not JSON'],
+    ['{"vaule":"a"}', 'line 3 has the unknown property vaule'],
+    ['{"value":{"base64":"!"}}', 'line 3: value is not base64'],
+    ['{"value":"{}","valueSchema":{"id":1}}', 'line 3 has a value that was decoded with a schema'],
+  ])('rejects %s with its line number', async (bad, message) => {
+    await expect(Init.load(initWith([line(0), '', bad]))).rejects.toThrow(`recordsFile: orders.jsonl, ${message}`);
   });
 });

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
 /**
@@ -6,4 +7,10 @@ import { readFile } from 'node:fs/promises';
  */
 export async function readTextFile(path: string): Promise<string> {
   return new TextDecoder('utf-8', { fatal: true }).decode(await readFile(path));
+}
+
+/** Reads the lines of a file as bytes, so that the caller can report the line that is not valid text. */
+export function readLinesSync(path: string): Buffer[] {
+  const withoutBom = readFileSync(path, 'latin1').replace(/^\xef\xbb\xbf/, '');
+  return withoutBom.split('\n').map((line) => Buffer.from(line, 'latin1'));
 }

@@ -7,6 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { RecordHeader } from '../../../../protocol/records/record.ts';
 import { type HeadersOf, headerEntries, headersByKey } from '../../../client/messages.ts';
+import { fromBase64 } from '../../../common/collections/base64.ts';
 import { checkPropertyNames } from '../../../common/collections/untrusted-json.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
@@ -24,8 +25,6 @@ export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
 
-/** This pattern avoids repeated groups, which in V8 take 0.4 s on 4 MB of input and overflow the stack on 16 MB. */
-const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
 /**
  * The maximum JSON nesting depth. Many parsers, including Jackson in Confluent's REST Proxy, reject anything deeper.
  * Node parses any depth, but its serialization limit varies by version.
@@ -53,15 +52,6 @@ export function toBytes(value: JsonValue | undefined, what: string): Buffer | nu
   const bytes = fromBase64(value.base64);
   if (bytes === null) throw new KafkaError('INVALID_REQUEST', `${what} is not base64`);
   return bytes;
-}
-
-/** Decodes base64, with or without padding. Returns null if the text is not valid base64. */
-export function fromBase64(text: string): Buffer | null {
-  const padding = BASE64.exec(text)?.[1];
-  if (padding === undefined || (padding !== '' && text.length % 4 !== 0) || (text.length - padding.length) % 4 === 1) {
-    return null;
-  }
-  return Buffer.from(text, 'base64');
 }
 
 /** Serializes a value to JSON text. Throws INVALID_REQUEST if the value is nested too deeply. */
@@ -122,4 +112,11 @@ export function fromHeaders(
   format: ValueFormat,
 ): Record<string, JsonValue | JsonValue[]> {
   return headersByKey(headers, (value) => fromBytes(value, format));
+}
+
+/** Like `fromHeaders`, but returns a list if an object would reorder the headers, as with the keys `a`, `b`, `a`. */
+export function fromHeadersInOrder(headers: readonly RecordHeader[], format: ValueFormat): JsonHeaders {
+  const byKey = fromHeaders(headers, format);
+  const isInOrder = headers.length < 2 || headerEntries(byKey).every(([key], at) => key === headers[at]!.key);
+  return isInOrder ? byKey : headers.map(({ key, value }) => ({ key, value: fromBytes(value, format) }));
 }

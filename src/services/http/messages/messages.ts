@@ -5,7 +5,15 @@ import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { stringify } from '../json/json-text.ts';
-import { fromBytes, fromHeaders, toBytes, toHeaders, type ValueFormat } from '../json/json-values.ts';
+import {
+  fromBytes,
+  fromHeaders,
+  fromHeadersInOrder,
+  type JsonHeaders,
+  toBytes,
+  toHeaders,
+  type ValueFormat,
+} from '../json/json-values.ts';
 import { mapInSlices } from '../json/sliced-json.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import type { record } from '../open-api/schemas.ts';
@@ -53,14 +61,24 @@ export function toJsonMessage(message: DecodedMessage, format: ValueFormat, befo
   return stringifyAs(format, shownMessage(message, format, before));
 }
 
+/** Serializes a message for an export, from which it can be produced again with its headers in the same order. */
+export function toExportedMessage(message: DecodedMessage, format: ValueFormat): string {
+  return stringifyAs(format, shownMessage(message, format, undefined, fromHeadersInOrder(message.headers, format)));
+}
+
 /** Only the JSON format can contain `JsonText`; the others use the faster `JSON.stringify`. */
 export function stringifyAs(format: string, json: object): string {
   return format === 'json' ? stringify(json) : JSON.stringify(json);
 }
 
 /** The value that `toJsonMessage` serializes. */
-export function shownMessage(message: DecodedMessage, format: ValueFormat, before?: object): object {
-  const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
+export function shownMessage(
+  message: DecodedMessage,
+  format: ValueFormat,
+  before?: object,
+  headers: JsonHeaders = fromHeaders(message.headers, format),
+): object {
+  const { topic, partition, offset, timestamp, key, value, keySchema, valueSchema } = message;
   return {
     ...before,
     topic,
@@ -69,7 +87,7 @@ export function shownMessage(message: DecodedMessage, format: ValueFormat, befor
     timestamp,
     key: fromBytes(key, format),
     value: fromBytes(value, format),
-    headers: fromHeaders(headers, format),
+    headers,
     keySchema,
     valueSchema,
   };

@@ -1,0 +1,56 @@
+/** Parses the lines that `samsa consume --json` prints and the console exports (ADR 0260). */
+import { isUtf8 } from 'node:buffer';
+import { Ajv } from 'ajv';
+import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { runToEnd } from '../../../common/platform/workers/executor.ts';
+import { parseKeepingText } from '../json/json-skeleton.ts';
+import { isJsonValue } from '../json/json-values.ts';
+import { bytes as bytesSchema, headers as headersSchema } from '../open-api/schemas.ts';
+import type { JsonRecord } from './messages.ts';
+
+/**
+ * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.
+ */
+type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
+
+const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
+/** The properties that `samsa consume --json` prints. */
+const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
+/** Only a line with a `{"json": …}` value needs the slower parser that keeps its text. The name may be escaped. */
+const MAY_HAVE_JSON_VALUE = /"json"|\\u00[67]/;
+const ajv = new Ajv({ strict: false });
+const isMessage = ajv.compile<JsonLine>({
+  type: 'object',
+  properties: {
+    key: bytesSchema,
+    value: bytesSchema,
+    headers: headersSchema,
+    partition: { type: 'integer', minimum: 0 },
+    timestamp: { type: 'integer', minimum: -1, maximum: Number.MAX_SAFE_INTEGER },
+    keySchema: usedSchema,
+    valueSchema: usedSchema,
+  },
+});
+
+/** Parses and validates a line. Throws a `SyntaxError` whose message starts with `where`. */
+export function parseJsonLine(line: Buffer, where: string): JsonLine {
+  if (!isUtf8(line)) throw new SyntaxError(`${where} is not UTF-8; write bytes as {"base64": …}`);
+  let value: unknown;
+  try {
+    const text = line.toString();
+    value = MAY_HAVE_JSON_VALUE.test(text) ? runToEnd(parseKeepingText(text, isJsonValue)) : parseRecordJson(text);
+  } catch (cause) {
+    throw new SyntaxError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+  if (isMessage(value)) {
+    // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,
+    // making it a tombstone.
+    const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
+    if (unknown === undefined) return value;
+    throw new SyntaxError(
+      `${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`,
+    );
+  }
+  const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
+  throw new SyntaxError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
+}

@@ -1,0 +1,60 @@
+/** Tests that records can be found, exported and imported without changing their bytes. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { assert, expect, onTestFinished, test } from 'vitest';
+import { LocalClient } from '../../../src/client/local/local-client.ts';
+import { type StartBrokerOptions, startBroker } from '../../../src/index.ts';
+import { cli } from './support.ts';
+
+const header = (key: string, value: Buffer | null) => ({ key, value });
+const BINARY = Buffer.of(0xff, 0, 0xfe);
+const RECORDS = [
+  // The value is the Avro string "Linz" in Confluent's wire format, with schema ID 1.
+  { key: BINARY, value: Buffer.from('\0\0\0\0\x01\x08Linz'), headers: [header('a', BINARY), header('a', null)] },
+  { key: BINARY, value: null, headers: [header('a', BINARY), header('b', BINARY), header('a', Buffer.of())] },
+  { key: null, value: Buffer.from('\ufeff{ "city": "Kraków" }'), headers: [header('b', null), header('1', null)] },
+];
+const VISIT = { type: 'record', name: 'Visit', fields: [{ name: 'city', type: 'string' }] };
+
+async function start(options: StartBrokerOptions = {}) {
+  const broker = await startBroker({ init: { schemas: [{ subject: 'visits-value', schema: VISIT }] }, ...options });
+  onTestFinished(() => broker.close());
+  await broker.produce('visits', RECORDS);
+  const samsa = (line: string, stdin = '') => cli(broker.port, line.split(' '), { stdin });
+  const stored = async (topic: string) => {
+    assert(broker.client instanceof LocalClient);
+    const [fetched] = await broker.client.fetch({ partitions: [{ topic, partition: 0, offset: 0 }] });
+    return fetched!.messages.map(({ key, value, headers }) => ({ key, value, headers }));
+  };
+  return { broker, samsa, stored };
+}
+
+test.each(['text', 'json', 'base64'])('every importer accepts consume --json --values %s', async (values) => {
+  const { stdout } = await (await start()).samsa(`consume visits -e --json --values ${values}`);
+  const records = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const directory = mkdtempSync(join(tmpdir(), 'samsa-records-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const recordsFile = join(directory, 'visits.jsonl');
+  writeFileSync(recordsFile, stdout);
+  const topics = [
+    { name: 'file', recordsFile },
+    { name: 'inline', records },
+  ];
+  const { broker, samsa, stored } = await start({ init: { topics } });
+  await samsa('produce cli --json', stdout);
+  await broker.produce('embedded', records);
+  for (const topic of ['file', 'inline', 'cli', 'embedded']) expect(await stored(topic), topic).toEqual(RECORDS);
+});
+
+test('broker.produce() takes {json} and {base64}, but no other object', async () => {
+  const { broker, stored } = await start();
+  await broker.produce('t', { value: { json: { id: 1 } }, headers: { a: { base64: '/wD+' } } });
+  expect(await stored('t')).toEqual([{ key: null, value: Buffer.from('{"id":1}'), headers: [header('a', BINARY)] }]);
+  await expect(broker.produce('t', { value: { base64: '!' } })).rejects.toThrow('not base64');
+  const image = { base64: '', name: 'cat.jpg' };
+  await expect(broker.produce('t', { value: image })).rejects.toThrow('must be a string or bytes');
+});
