@@ -1,4 +1,6 @@
-import { createContext, useContext, useState } from 'react';
+import { createContext, Fragment, useContext, useState } from 'react';
+import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
+import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
 import { href } from '../app/navigation.ts';
 import { type Loaded, useLoaded } from '../app/use-loaded.ts';
@@ -23,10 +25,15 @@ interface Subject {
 }
 
 /** The current findings about a group or topic, or all of them. The worst come first. */
-export function useFindings({ group, topic }: Subject = {}): readonly ApplicationFinding[] {
+export function useFindings(
+  { group, topic }: Subject = {},
+  { withOrdinary = false } = {},
+): readonly ApplicationFinding[] {
   return (useContext(FindingsContext).data ?? []).filter(
-    ({ groupId, topics }) =>
-      (group === undefined || groupId === group) && (topic === undefined || topics.includes(topic)),
+    ({ code, groupId, topics }) =>
+      (withOrdinary || !isOrdinary(code)) &&
+      (group === undefined || groupId === group) &&
+      (topic === undefined || topics.includes(topic)),
   );
 }
 
@@ -79,10 +86,21 @@ export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
   // The dialog outlives its finding, which may clear when the user stops the consumer.
   const [skipping, setSkipping] = useState<StuckRecord>();
   if (findings.length === 0 && skipping === undefined) return null;
+  const card = (each: ApplicationFinding) => <FindingCard key={keyOf(each)} finding={each} onSkip={setSkipping} />;
+  // Some findings repeat for each partition, and would push the rest of the page off the screen.
+  const byCause = groupBy(findings, (each) => keyOf({ ...each, partition: null }));
   return (
     <section className="finding-cards" aria-label="Findings">
-      {findings.map((finding) => (
-        <FindingCard key={keyOf(finding)} finding={finding} onSkip={setSkipping} />
+      {Array.from(byCause, ([key, [first, ...others]]) => (
+        <Fragment key={key}>
+          {card(first!)}
+          {others.length > 0 && (
+            <details>
+              <summary>{counted(others.length, 'similar finding')}</summary>
+              <div className="finding-cards">{others.map(card)}</div>
+            </details>
+          )}
+        </Fragment>
       ))}
       {skipping !== undefined && <SkipRecord record={skipping} onClose={() => setSkipping(undefined)} />}
     </section>

@@ -45,17 +45,10 @@ export function FindingCard({ finding, onSkip }: FindingCardProps) {
   );
 }
 
-/** A blocked queue names no client. Resetting it would repeat the jobs that it has finished since. */
-function stuckRecordOf({
-  code,
-  clientId,
-  groupId,
-  topic,
-  partition,
-  offset,
-}: ApplicationFinding): StuckRecord | undefined {
-  if ((code !== 'poison-pill' && code !== 'stalled-consumer') || clientId === null) return undefined;
-  return { group: groupId!, topic: topic!, partition: partition!, offset: offset! };
+/** The broker advises a reset past a record only if it has evidence against that record. */
+function stuckRecordOf({ advice, groupId, topic, partition, offset }: ApplicationFinding): StuckRecord | undefined {
+  if (offset === null || !advice.includes(' group reset ')) return undefined;
+  return { group: groupId!, topic: topic!, partition: partition!, offset };
 }
 
 /** Renders one part of an advice that was split on `COMMAND`. The parts at odd indexes are commands. */

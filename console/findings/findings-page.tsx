@@ -2,12 +2,13 @@ import { useContext } from 'react';
 import { PageTitle } from '../app/page-title.tsx';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-import { ApplicationFindings, FindingsContext } from './application-findings.tsx';
+import { ApplicationFindings, FindingsContext, useFindings } from './application-findings.tsx';
 
 export function FindingsPage() {
   const { data, failure } = useContext(FindingsContext);
+  const findings = useFindings();
   const counts = ['warning', 'note'].map((status) =>
-    counted(data?.filter((each) => each.status === status).length ?? 0, status),
+    counted(findings.filter((each) => each.status === status).length, status),
   );
   return (
     <>
@@ -16,12 +17,12 @@ export function FindingsPage() {
         <span className="facts">{data !== undefined && counts.join(', ')}</span>
       </div>
       {failure !== undefined && <Failure failure={failure} />}
-      {data?.length === 0 && (
+      {data !== undefined && findings.length === 0 && (
         <p className="empty">
           No findings. Likely mistakes in your applications, such as a poison pill or a misspelled topic, appear here.
         </p>
       )}
-      <ApplicationFindings findings={data ?? []} />
+      <ApplicationFindings findings={findings} />
     </>
   );
 }

@@ -7,7 +7,7 @@ export const TITLES: Readonly<Record<ApplicationFinding['code'], string>> = {
   'record-rejected': 'Records are rejected',
   'poison-pill': 'A consumer is stuck on one record',
   'missing-codec': 'A consumer cannot decompress records',
-  'stalled-consumer': 'A consumer has stopped making progress',
+  'stalled-consumer': 'A consumer has stopped committing',
   'open-transaction': 'An open transaction hides records',
   'wrong-listener': 'A client uses the wrong security protocol',
   'unreachable-address': 'A client cannot reach the advertised address',
@@ -24,9 +24,11 @@ export const TITLES: Readonly<Record<ApplicationFinding['code'], string>> = {
   'slow-handler': 'A handler is too slow',
   'rebalance-loop': 'A group keeps rebalancing',
   'never-commits': 'A group never commits',
+  'slow-batch': 'A consumer is slow, and commits per batch',
   'idle-consumers': 'Some consumers are idle',
   'producer-per-record': 'A new producer for every record',
   'commit-per-record': 'A commit for every record',
+  'already-consumed': 'The group has already consumed all records',
 };
 
 const CODES = Object.keys(TITLES);

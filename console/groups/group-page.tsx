@@ -51,7 +51,7 @@ export function GroupPage({ name }: GroupPageProps) {
   };
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const unhealthy = useUnhealthyTopics();
-  const findings = useFindings({ group: name });
+  const findings = useFindings({ group: name }, { withOrdinary: true });
   const close = (): void => setDialog(undefined);
   return (
     <>

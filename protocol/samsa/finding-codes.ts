@@ -1,12 +1,14 @@
 /** Each code has a section in docs/findings.md. Codes are stable. */
 export const FINDING_CODES = [
   'starts-at-latest',
+  'already-consumed',
   'missing-topic',
   'empty-topic',
   'idle-consumers',
   'mixed-subscriptions',
   'open-transaction',
   'stalled-consumer',
+  'slow-batch',
   'missing-codec',
   'slow-handler',
   'rebalance-loop',
@@ -28,3 +30,8 @@ export const FINDING_CODES = [
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];
+
+/** Whether a finding explains normal behaviour. It is shown on request, but is never logged and fails no test. */
+export function isOrdinary(code: FindingCode): boolean {
+  return code === 'already-consumed';
+}

@@ -7,6 +7,7 @@ import {
   type TracedRequest,
   type TraceFilter,
 } from '../../protocol/samsa/diagnostics.ts';
+import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
 import type { Found } from '../broker/diagnostics/detectors/detector.ts';
 import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
@@ -14,7 +15,7 @@ import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
 import { throwIfFailed } from '../client/errors.ts';
-import { findGroup, withRetriesDeleted } from '../client/groups/groups.ts';
+import { withRetriesDeleted } from '../client/groups/groups.ts';
 import type { Message } from '../client/messages.ts';
 import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { ProduceOptions } from '../client/produce/producer.ts';
@@ -30,7 +31,16 @@ import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
-import { appendLines, checkCodes, FINAL_CODES, hintsFrom, listFindings, withMalformedRecord } from './findings.ts';
+import {
+  appendLines,
+  checkCodes,
+  FINAL_CODES,
+  hintsFrom,
+  listFindings,
+  malformedRecord,
+  rangeAround,
+  withMalformedRecord,
+} from './findings.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { Signal } from './signal.ts';
@@ -54,8 +64,6 @@ const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCrea
 const EXPLAIN_TIMEOUT_MS = 5_000;
 /** Longer than a record or a transaction marker that is already on its way takes to arrive. */
 const IN_FLIGHT_MS = 500;
-/** How many records on each side of a stuck consumer are compared. */
-const NEIGHBOURS = 20;
 const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
@@ -361,7 +369,8 @@ export abstract class EmbeddedClient {
     rejectUnknown('assertNoFindings', options, ['ignore', 'strict']);
     const { ignore = [], strict = false } = options;
     checkCodes(ignore);
-    const counts = ({ status, code }: Found): boolean => (strict || status === 'warning') && !ignore.includes(code);
+    const counts = ({ status, code }: Found): boolean =>
+      (strict || status === 'warning') && !ignore.includes(code) && !isOrdinary(code);
     const unresolved = async () =>
       (await this.#suspicions()).filter((each) => FINAL_CODES.has(each.code) && counts(each));
     const recorded = (await this.findings({ cleared: true })).filter(counts);
@@ -379,12 +388,11 @@ export abstract class EmbeddedClient {
   }
 
   async #withRecords(finding: Found): Promise<Found> {
-    const { code, groupId, topic, partition, offset } = finding;
-    if (code !== 'stalled-consumer' && code !== 'poison-pill') return finding;
-    // A member may have handled a malformed record, and be about to commit it.
-    if ((await findGroup(this.openLink().cluster, groupId!)).members.length > 0) return finding;
-    const around = { partition: partition!, offset: Math.max(0, offset! - NEIGHBOURS), maxMessages: 2 * NEIGHBOURS };
-    return withMalformedRecord(finding, await this.consume(topic!, around));
+    for (const stop of finding.stops ?? []) {
+      const malformed = malformedRecord(finding, stop, await this.consume(stop.topic, rangeAround(stop)));
+      if (malformed !== undefined) return withMalformedRecord(finding, stop, malformed);
+    }
+    return finding;
   }
 
   #runnable<F extends Found>(findings: readonly F[]): F[] {

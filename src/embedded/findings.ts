@@ -5,18 +5,23 @@ import {
   FINDING_CODES,
   type FindingCode,
 } from '../../protocol/samsa/diagnostics.ts';
-import type { Found } from '../broker/diagnostics/detectors/detector.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
+import { type Found, type Stop, showAndSkip, showRecord } from '../broker/diagnostics/detectors/detector.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
 import { parseRecordJson } from '../common/collections/untrusted-json.ts';
 
 /** A failed wait lists this many. */
 const MAX_LISTED = 5;
+/** How many records are examined on each side of the offset at which a consumer has stopped. */
+const NEIGHBOURS = 20;
+/** A consumer that dies without a final commit may have been far ahead of its committed offset. */
+const MAX_UNCOMMITTED = 1000;
 
 /** The findings that count at the end of a test even if they have only just begun (ADR 0230). */
 export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
   ...['starts-at-latest', 'missing-topic', 'empty-topic', 'open-transaction'],
-  ...['poison-pill', 'stalled-consumer', 'missing-codec'],
+  ...['poison-pill', 'stalled-consumer', 'slow-batch', 'missing-codec'],
 ] as const);
 
 type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice'>;
@@ -35,26 +40,45 @@ export function checkCodes(codes: readonly FindingCode[]): void {
   }
 }
 
+export function rangeAround({ partition, offset, wasKilled }: Stop) {
+  const maxMessages = NEIGHBOURS + (wasKilled ? MAX_UNCOMMITTED : NEIGHBOURS);
+  return { partition, offset: Math.max(0, offset - NEIGHBOURS), maxMessages };
+}
+
+type Malformed = { readonly offset: number; readonly fault: string };
+
 /**
- * On the wire, a crash looks like a shutdown. A test owns its records, so they may tell the two apart: this makes a
- * finding a warning if its consumer has stopped in front of a record that is malformed, unlike those around it.
+ * On the wire, a crash looks like a shutdown. A test owns its records, so they may tell the two apart: this finds a
+ * record where the consumer has stopped that is malformed, unlike those around it.
  */
-export function withMalformedRecord(finding: Found, records: readonly ConsumedMessage[]): Found {
+export function malformedRecord(
+  { library }: Found,
+  stop: Stop,
+  records: readonly ConsumedMessage[],
+): Malformed | undefined {
   const parsed = records.map(({ offset, value }) => ({ offset, value, fields: fieldsOf(value) }));
-  const valid = parsed.flatMap(({ offset, fields }) => (fields && offset !== finding.offset ? [fields] : []));
-  const [next, ...later] = parsed.filter(({ offset }) => offset >= finding.offset!);
-  if (next === undefined) return finding;
+  const valid = parsed.flatMap(({ offset, fields }) => (fields && offset !== stop.offset ? [fields] : []));
+  const [next, ...later] = parsed.filter(({ offset }) => offset >= stop.offset);
   const isJson =
-    2 * parsed.filter(({ fields }) => fields).length >= parsed.length || String(next.value).startsWith('{');
-  // kafkajs commits the records before the one that crashes it.
-  const suspects = finding.library === 'kafkajs' ? [] : later.filter(({ value }) => value !== null);
+    2 * parsed.filter(({ fields }) => fields).length >= parsed.length || String(next?.value).startsWith('{');
+  if (next === undefined || !isJson) return undefined;
+  // With auto-commit, close() in a finally block also commits the record that has raised the exception.
+  const mayHaveCommittedIt = !stop.wasKilled && stop.offset > stop.firstOffset;
+  const previous = parsed.filter(({ offset }) => mayHaveCommittedIt && offset === stop.offset - 1);
+  // kafkajs commits exactly the records before the one that crashes it.
+  const suspects = library === 'kafkajs' ? [] : [...previous, ...later].filter(({ value }) => value !== null);
   const invalid = [next, ...suspects].find(({ fields }) => fields === undefined);
-  const lacking = valid[1]?.find((field) => !next.fields?.includes(field) && valid.every((all) => all.includes(field)));
-  if (!isJson || (invalid ?? lacking) === undefined) return finding;
-  const fault = invalid
-    ? `${invalid.offset} is not valid JSON`
-    : `${next.offset} lacks a field that its neighbours have`;
-  return { ...finding, status: 'warning', text: `${finding.text} The record at offset ${fault}.` };
+  if (invalid !== undefined) return { offset: invalid.offset, fault: 'is not valid JSON' };
+  const lacksField = valid[1]?.some((name) => !next.fields?.includes(name) && valid.every((all) => all.includes(name)));
+  return lacksField ? { offset: next.offset, fault: 'lacks a field that its neighbours have' } : undefined;
+}
+
+export function withMalformedRecord(finding: Found, stop: Stop, { offset, fault }: Malformed): Found {
+  const text = `${finding.text} In ${partitionName(stop)}, the record at offset ${offset} ${fault}.`;
+  const committed = `The group has already committed that record. See it with: ${showRecord(stop, offset)}`;
+  const remedy = offset < stop.offset ? committed : showAndSkip(finding.groupId!, stop, offset);
+  const advice = `Catch errors in the handler. If it already does, wait for its commit before you stop it. ${remedy}`;
+  return { ...finding, status: 'warning', text, advice };
 }
 
 function fieldsOf(value: Buffer | null): string[] | undefined {

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { CreatedTopics } from '../broker/diagnostics/collectors/created-topics.ts';
 import { FindingLog } from '../broker/diagnostics/finding-log.ts';
 import { TraceLog } from '../broker/diagnostics/trace.ts';
 import { DefaultExecutor } from '../broker/node/default-executor.ts';
@@ -81,7 +82,12 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   const faults = new Faults({ clock, disk: () => ports.fs ?? null });
   const earlierTopics = new EarlierTopics();
   const consumers = new ConnectedConsumers(options.consumerClock ?? wallClock);
-  const diagnostics = { trace: new TraceLog(), findings: new FindingLog(), clock: wallClock };
+  const diagnostics = {
+    trace: new TraceLog(),
+    findings: new FindingLog(),
+    created: new CreatedTopics(),
+    clock: wallClock,
+  };
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);
     return launch({

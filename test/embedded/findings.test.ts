@@ -1,4 +1,5 @@
 /** Findings, clients and traces through the embedded API, the CLI and HTTP, with kafkajs as the application. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type ConsumerConfig, type EachMessageHandler } from 'kafkajs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { decompress } from '../../protocol/records/compression.ts';
@@ -107,6 +108,63 @@ describe('a failed wait', () => {
     );
   });
 
+  test.each([1, 3])('reports a slow consumer of %i partitions once, and blames no record', async (partitions) => {
+    await using broker = await startBroker({ topics: { orders: partitions } });
+    await broker.produce(
+      'orders',
+      Array.from({ length: 3000 }, (_, at) => ({ partition: at % partitions, value: '{}' })),
+    );
+    await using _consumer = await consume(broker, {}, () => sleep(100));
+    await eventually(async () => {
+      const [, ...findings] = (await failedWait(broker)).split('\n');
+      expect(findings).toEqual([
+        expect.stringMatching(/^note \(slow-batch\).*lag of \d000.*heartbeats.*autoCommitInterval/),
+      ]);
+      expect(findings[0]).not.toMatch(/hanging|skip/);
+    });
+  });
+
+  test('explains a second run that receives nothing, as doctor does, without logging it', async () => {
+    const lines: string[] = [];
+    const log = (message: unknown) => void lines.push(String(message));
+    await using broker = await startBroker({ logger: { debug: log, log, warn: log, error: log } });
+    await broker.produce('orders', values('a', 'b'));
+    await using first = await consume(broker, RETRY_QUICKLY);
+    await broker.waitForConsumerGroup('invoices', POLL_TIMEOUT_MS);
+    expect(await failedWait(broker)).not.toContain('already-consumed');
+    await first[Symbol.asyncDispose]();
+
+    await using second = await consume(broker, RETRY_QUICKLY);
+    await expect.poll(() => failedWait(broker)).toMatch(/note \(already-consumed\).*fromBeginning/);
+    await expect.poll(async () => (await cli(broker.port, ['doctor'])).stdout).toContain('[already-consumed]');
+    expect(lines.join()).not.toContain('fromBeginning');
+    await broker.assertNoFindings({ strict: true });
+    await second[Symbol.asyncDispose]();
+
+    await follow(await failedWait(broker), 'group reset');
+    const received: string[] = [];
+    await using _third = await consume(
+      broker,
+      RETRY_QUICKLY,
+      async ({ message }) => void received.push(String(message.value)),
+    );
+    await expect.poll(() => received).toEqual(['a', 'b']);
+    expect(await broker.findings()).toEqual([]);
+  });
+
+  test('offers to skip a well-formed record only after a second run has stopped at it', async () => {
+    await using broker = await startBroker();
+    await broker.produce('orders', values('a', 'bad', 'c'));
+    const crash: EachMessageHandler = async ({ message }) => {
+      if (String(message.value) === 'bad') throw new TypeError('kafkajs does not retry this');
+    };
+    await using _first = await consume(broker, RETRY_QUICKLY, crash);
+    await untilLeft(broker);
+    expect(await failedWait(broker)).not.toContain('group reset');
+    await using _second = await consume(broker, RETRY_QUICKLY, crash);
+    await expect.poll(() => failedWait(broker)).toContain('group reset invoices --topic orders:0 --to 2');
+  });
+
   test('explains a misspelled subscription', async () => {
     await using broker = await startBroker();
     await broker.produce('orders', values('a'));
@@ -189,6 +247,27 @@ describe('assertNoFindings', () => {
     await broker.produce('orders', values('{"id":1}', '{"id":2}', 'oops'));
     await untilLeft(broker);
     await broker.assertNoFindings();
+  });
+
+  test.each([
+    ['a broker', () => startBroker({ topics: { 'order.picked': 1 } })],
+    ['a cluster', () => startCluster({ brokers: 3, topics: { 'order.picked': 1 } })],
+  ])('accepts similar topics that were both created explicitly on %s', async (_, start) => {
+    await using target = await start();
+    const admin = kafkaOf(target, 'setup').admin();
+    await admin
+      .createTopics({ topics: [{ topic: 'order.packed' }], waitForLeaders: false })
+      .finally(() => admin.disconnect());
+    await target.produce('order.picked', values('a'));
+    await using _consumer = await consume(target, { ...RETRY_QUICKLY, topic: 'order.packed' });
+    await target.assertNoFindings({ strict: true });
+  });
+
+  test.each(['orders', 'odrers'])('rejects similar topics of which only %s was created explicitly', async (topic) => {
+    await using broker = await startBroker({ topics: { [topic]: 1 } });
+    await broker.produce('odrers', values('a'));
+    await using _consumer = await consume(broker, RETRY_QUICKLY);
+    await expect(broker.assertNoFindings()).rejects.toThrow('warning (empty-topic)');
   });
 
   test('accepts similar topics that each have a consumer', async () => {

@@ -1,6 +1,7 @@
 /** Findings, clients and traces in the console, with a kafkajs group that is stuck behind an abandoned transaction. */
 
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
@@ -174,6 +175,64 @@ test('the findings page puts the worst first, and skips a poison pill in one par
   await start();
   await until('the other records', () => handled.length >= 4);
   assert.deepEqual(handled.sort(), [1, 3, 4, 5]);
+});
+
+async function fillThreePartitions(topic: string, length: number) {
+  const admin = kafkaOf('setup').admin();
+  onTestFinished(() => admin.disconnect());
+  await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
+  await shop.send({ topic, messages: Array.from({ length }, (_, at) => ({ partition: at % 3, value: `item ${at}` })) });
+  return admin;
+}
+
+/** Starts a consumer with default settings. Its client ID and group are named after the topic. */
+async function consumeAll(topic: string, eachMessage: () => Promise<void>) {
+  const consumer = kafkaOf(topic).consumer({ groupId: topic });
+  onTestFinished(() => consumer.disconnect());
+  await consumer.subscribe({ topic, fromBeginning: true });
+  await consumer.run({ eachMessage });
+  return consumer;
+}
+
+test('a slow consumer of three partitions has one card, which offers no skip', async () => {
+  await fillThreePartitions('labels', 3000);
+  await consumeAll('labels', () => sleep(100));
+  await onPage(`${broker.url}/#/topics/labels`, async (page) => {
+    await page.getByRole('article').first().waitFor({ timeout: 90_000 });
+    assert.equal(await page.getByRole('article').count(), 1);
+    assert.match(await page.getByRole('article').innerText(), /slow-batch.*heartbeats/s);
+    assert.equal(await page.getByRole('button', { name: 'Skip the record' }).count(), 0);
+  });
+});
+
+test('a finding that repeats for three partitions is folded into one card', async () => {
+  const topic = 'audits';
+  const admin = await fillThreePartitions(topic, 30);
+  const at = (offset: string) => [0, 1, 2].map((partition) => ({ partition, offset }));
+  await admin.setOffsets({ groupId: topic, topic, partitions: at('1') });
+  await admin.deleteTopicRecords({ topic, partitions: at('8') });
+  await onPage(`${broker.url}/#/topics/audits`, async (page) => {
+    const more = page.getByText('2 similar findings');
+    await more.waitFor();
+    assert.equal(await page.getByRole('article').count(), 1);
+    await more.click();
+    assert.equal(await page.getByRole('article').count(), 3);
+    await seriousOn(page, 'similar findings');
+  });
+});
+
+test("a second run that receives nothing is explained only on the group's page", async () => {
+  await fillThreePartitions('receipts', 2);
+  let received = 0;
+  const first = await consumeAll('receipts', async () => void received++);
+  await until('both records', () => received === 2);
+  await first.disconnect();
+  await consumeAll('receipts', async () => {});
+  await onPage(`${broker.url}/#/groups/receipts`, async (page) => {
+    await page.getByText('group reset receipts --topic receipts --to earliest').waitFor({ timeout: 45_000 });
+    await page.getByRole('link', { name: 'Groups', exact: true }).click();
+    assert.doesNotMatch(await page.getByRole('row', { name: /receipts/ }).innerText(), /note/);
+  });
 });
 
 test('a dead letter is found by a field column, and sent to another topic', async () => {

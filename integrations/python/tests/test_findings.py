@@ -1,5 +1,8 @@
 """A failed wait explains the application's mistake, in the config names of its own client library."""
 
+import subprocess
+import sys
+
 import confluent_kafka
 import kafka
 import pytest
@@ -100,3 +103,52 @@ def test_a_rejected_record_is_a_finding_and_is_in_the_trace(samsa):
         samsa.assert_no_findings(ignore=["record-rejectd"])
     samsa.reset()
     samsa.assert_no_findings()
+
+
+CONFLUENT_VALUES = """
+from confluent_kafka import Consumer
+consumer = Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing", "auto.offset.reset": "earliest"})
+consumer.subscribe(["orders"])
+values = (record.value() for record in iter(consumer.poll, None))
+"""
+KAFKA_PYTHON_VALUES = """
+from kafka import KafkaConsumer
+consumer = KafkaConsumer("orders", bootstrap_servers=sys.argv[1], group_id="billing", auto_offset_reset="earliest")
+values = (record.value for record in consumer)
+"""
+APPLICATION = """
+import json, sys
+{values}
+try:
+    for value in values:
+        if json.loads(value)["id"] == "last":
+            break
+finally:
+    {cleanup}
+"""
+
+
+@pytest.mark.parametrize("values", [CONFLUENT_VALUES, KAFKA_PYTHON_VALUES], ids=["confluent", "kafka-python"])
+@pytest.mark.parametrize(
+    ("cleanup", "advice"), [("pass", "--topic orders:4 --to 3"), ("consumer.close()", "already committed")]
+)
+class TestAConsumerThatExits:
+    def run(self, samsa, values, cleanup, third):
+        samsa.create_topic("orders", partitions=5)
+        shop = producer(samsa)
+        for partition in range(5):
+            shop.produce("orders", '{"id": 1}', partition=partition)
+        for value in ['{"id": 2}', third, '{"id": 4}']:
+            shop.produce("orders", value, partition=4)
+        shop.flush()
+        program = APPLICATION.format(values=values, cleanup=cleanup)
+        return subprocess.run([sys.executable, "-c", program, samsa.bootstrap_servers], capture_output=True, text=True)
+
+    def test_on_malformed_json_fails_the_assertion_at_once(self, samsa, values, cleanup, advice):
+        assert "JSONDecodeError" in self.run(samsa, values, cleanup, "oops").stderr
+        with pytest.raises(AssertionError, match=f"offset 2 is not valid JSON.*{advice}"):
+            samsa.assert_no_findings()
+
+    def test_among_valid_records_passes(self, samsa, values, cleanup, advice):
+        assert self.run(samsa, values, cleanup, '{"id": "last"}').returncode == 0
+        samsa.assert_no_findings()

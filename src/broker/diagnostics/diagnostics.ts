@@ -11,6 +11,7 @@ import type {
   TraceFilter,
   TracePage,
 } from '../../../protocol/samsa/diagnostics.ts';
+import { isOrdinary } from '../../../protocol/samsa/finding-codes.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
@@ -18,6 +19,7 @@ import { READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
+import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
@@ -33,6 +35,7 @@ import { isLikelyBroker } from '../handlers/access/broker-identity.ts';
 import type { ClientSession } from '../handlers/request-context.ts';
 import { isLocal, type Link, senderOf } from './collectors/clients.ts';
 import { Collectors } from './collectors/collectors.ts';
+import { CreatedTopics } from './collectors/created-topics.ts';
 import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
@@ -64,6 +67,7 @@ const OWN_CLIENT_IDS: ReadonlySet<string> = new Set(['samsa-embedded', 'samsa-in
 export interface TestDiagnostics {
   readonly trace: TraceLog;
   readonly findings: FindingLog;
+  readonly created: CreatedTopics;
   /** Real time, if the broker's `livenessClock` is not. */
   readonly clock?: Clock;
 }
@@ -75,6 +79,7 @@ export class Diagnostics implements RequestObserver {
   readonly #gatherer: Gatherer;
   readonly #tracer: Tracer;
   readonly #log: FindingLog;
+  readonly #created: CreatedTopics;
   readonly #deadMembers: DeadMembers | undefined;
   readonly #isWatching: boolean;
   /** Whether each connection is an application's, as decided at its first request. */
@@ -94,6 +99,7 @@ export class Diagnostics implements RequestObserver {
     // A terminal shows only warnings by default, but notes are what a developer is looking for.
     if (this.#isWatching && tests === undefined && config.samsaLogLevel === 'warn') loggers.setLevel(LOGGER, 'INFO');
     this.#log = tests?.findings ?? new FindingLog();
+    this.#created = tests?.created ?? new CreatedTopics();
     this.#tracer = new Tracer(ports, tests?.trace);
     this.#collectors = new Collectors(ports, (member) => {
       if (!this.#isClosed) this.#deadMembers?.disconnected(member);
@@ -133,6 +139,8 @@ export class Diagnostics implements RequestObserver {
   }
 
   #collect(observed: ObservedRequest, link: Link | undefined): void {
+    // This includes the topics of tests and init files, whose clients are otherwise not observed.
+    if (observed.is(CREATE_TOPICS)) this.#created.completed(observed);
     if ((link === undefined && !this.#isFromApplication(observed)) || UNOBSERVED.has(observed.api.request)) return;
     const nowMs = this.#ports.clock.monotonic();
     if (this.#tracer.isOn) this.#tracer.completed(observed, nowMs);
@@ -208,7 +216,7 @@ export class Diagnostics implements RequestObserver {
   }
 
   #announce({ status, code, text, advice }: Found): void {
-    if (!this.#isWatching) return;
+    if (!this.#isWatching || isOrdinary(code)) return;
     const [endpoint] = this.#ports.image().brokers.get(this.#ports.config.nodeId)?.endpoints ?? [];
     const invocation = { env: process.env, address: endpoint && hostAndPort(endpoint.host, endpoint.port) };
     this.#logger[status === 'warning' ? 'warn' : 'info'](
@@ -224,7 +232,7 @@ export class Diagnostics implements RequestObserver {
 
   async #detect(isFinal: boolean): Promise<Found[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
-    return detect(await this.#gatherer.gather(isFinal));
+    return detect(await this.#gatherer.gather(isFinal, this.#created.names));
   }
 
   async #recent(maxAgeMs: number): Promise<readonly ApplicationFinding[]> {

@@ -78,6 +78,10 @@ export interface Membership {
   readonly joinedMs: number;
   /** When it last joined, was assigned a partition, or committed a new offset. */
   progressMs: number;
+  /** When it last sent a heartbeat or another request to the coordinator. */
+  lastRequestMs: number;
+  /** Whether it has committed a new offset. */
+  hasCommitted: boolean;
   /** Also true if its join was not seen. */
   isStatic: boolean;
   endedMs: number | null;
@@ -240,6 +244,7 @@ export interface Evidence {
   readonly isFinal: boolean;
   /** How long a state must have lasted to be reported. It is 0 if `isFinal`. */
   readonly settleMs: number;
+  readonly brokerCount: number;
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupView[];
   /** The partitions that this broker leads and that have an open transaction, or a reader that deletion has overtaken. */
@@ -253,6 +258,8 @@ export interface Evidence {
   readonly keys: readonly KeySample[];
   readonly bootstraps: readonly Bootstrap[];
   readonly missingTopics: readonly MissingTopic[];
+  /** The topics that are known to have been created with CreateTopics, rather than automatically. */
+  readonly createdTopics: Pick<ReadonlySet<string>, 'has'>;
   /** Undefined if the topic does not exist. */
   partitionCount(topic: string): number | undefined;
   /** The sum of the end offsets. Undefined if it is unknown. */

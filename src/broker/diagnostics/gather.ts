@@ -42,7 +42,7 @@ export class Gatherer {
     this.#collectors = collectors;
   }
 
-  async gather(isFinal: boolean): Promise<Evidence> {
+  async gather(isFinal: boolean, createdTopics: Evidence['createdTopics']): Promise<Evidence> {
     const { clock, image } = this.#ports;
     const { clients, failures, incidents: recorded, lookups, members, reads, samples, schemas } = this.#collectors;
     // Take the time first. On a busy broker, a state would otherwise seem to have lasted until after it was read.
@@ -105,6 +105,8 @@ export class Gatherer {
       nowMs,
       isFinal,
       settleMs: isFinal ? 0 : SETTLE_MS,
+      brokerCount: image().brokers.size,
+      createdTopics,
       groups: withinReadLimit(
         described.flatMap((group) =>
           offsets.has(group.groupId)

@@ -1,3 +1,4 @@
+import { CreatedTopics } from '../../broker/diagnostics/collectors/created-topics.ts';
 import { FindingLog } from '../../broker/diagnostics/finding-log.ts';
 import { TraceLog } from '../../broker/diagnostics/trace.ts';
 import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
@@ -70,7 +71,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     earlierTopics: new EarlierTopics(),
     consumers: new ConnectedConsumers(options.consumerClock ?? clock),
     clock,
-    diagnostics: { trace: new TraceLog(), findings: new FindingLog() },
+    diagnostics: { trace: new TraceLog(), findings: new FindingLog(), created: new CreatedTopics() },
     nodeClock,
     testClock,
     defersHttp: options.defersHttp ?? false,

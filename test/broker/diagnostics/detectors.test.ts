@@ -15,11 +15,12 @@ const NOW = 1_000_000;
 const ago = (seconds: number): number => NOW - seconds * 1000;
 const billing: Sender = { clientId: 'billing', host: 'localhost', library: 'librdkafka 2.16.0', family: 'librdkafka' };
 const shop: Sender = { clientId: 'shop', host: 'localhost', library: 'Java 4.4.0', family: 'java' };
+const kafkajs: Sender = { ...billing, library: 'kafkajs', family: 'kafkajs' };
 const ORDERS = { topic: 'orders', partition: 0 };
 
 const membership = (changes: Partial<E.Membership> = {}): E.Membership => {
-  const times = { joinedMs: ago(30), progressMs: ago(20), endedMs: null };
-  return { memberId: 'm', client: billing, ...times, isStatic: false, end: null, ...changes };
+  const times = { joinedMs: ago(30), progressMs: ago(20), lastRequestMs: NOW, endedMs: null };
+  return { memberId: 'm', client: billing, ...times, isStatic: false, hasCommitted: false, end: null, ...changes };
 };
 const member = (changes: Partial<E.MemberView> = {}): E.MemberView => {
   return { memberId: 'm', client: billing, topics: ['orders'], partitions: [ORDERS], ...changes };
@@ -90,6 +91,8 @@ function detected({ group, history, committed = 10, start, log, ...rest }: Chang
     nowMs: NOW,
     isFinal: false,
     settleMs: 5000,
+    brokerCount: 1,
+    createdTopics: new Set(),
     groups: [view],
     troubled: [],
     tailing: [],
@@ -312,6 +315,36 @@ const MISTAKES: [string, Changes, string][] = [
     { committed: 2, start: { offset: 2, restarts: 3, atMs: NOW }, log: retrying(20) },
     'warning poison-pill',
   ],
+  [
+    'a group that resumes at the end',
+    { start: { offset: 10 }, log: { reads: [read(atLatest)] } },
+    'note already-consumed',
+  ],
+  [
+    'restarts in front of a transaction marker',
+    {
+      committed: 2,
+      start: { offset: 2, restarts: 3, atMs: NOW },
+      log: { ...fourRuns, isTransactional: true, highWatermark: 3 },
+    },
+    'note already-consumed',
+  ],
+  ['kafkajs with heartbeats', waiting(40, 2, {}, { client: kafkajs }), 'note slow-batch'],
+  [
+    'kafkajs without heartbeats',
+    waiting(40, 2, {}, { client: kafkajs, lastRequestMs: ago(28) }),
+    'note stalled-consumer',
+  ],
+  [
+    'kafkajs with heartbeats in a cluster',
+    { ...waiting(40, 2, {}, { client: kafkajs }), brokerCount: 3 },
+    'note stalled-consumer',
+  ],
+  [
+    'a process that has died after a prefetch',
+    { ...FINAL, ...gone(null, 'disconnected', { furthestOffset: 10 }) },
+    'note stalled-consumer',
+  ],
   ['a hung handler', waiting(40, 2), 'note stalled-consumer'],
   [
     'a handler that hangs right after a restart, while librdkafka keeps fetching',
@@ -400,7 +433,11 @@ test.each(MISTAKES)('finds %s', (_, changes, finding) => expect(findings(changes
 test.each<[string, Changes]>([
   ['a healthy group', {}],
   ['another client at the end', { committed: null, log: { reads: [read({ ...atLatest, client: shop })] } }],
-  ['a group that resumes at the end', { start: { offset: 10 }, log: { reads: [read(atLatest)] } }],
+  [
+    'a group that resumed at the end long ago',
+    { start: { offset: 10, member: membership({ joinedMs: ago(700) }) }, log: { reads: [read(atLatest)] } },
+  ],
+  ['a rebalance of a member that has caught up', { start: { offset: 10, member: membership({ hasCommitted: true }) } }],
   ['one check whether a topic exists', { missingTopics: [{ ...lookup, groupId: null }], similar }],
   ['a topic that has been missing for a moment', { missingTopics: [{ ...lookup, sinceMs: ago(1) }], similar }],
   ['a topic next to one that the client reads', { missingTopics: [{ ...lookup, consumes: ['orders'] }], similar }],
@@ -447,14 +484,6 @@ test.each<[string, Changes]>([
   [
     'repeated reads by a tool with the same client ID',
     { committed: 2, start: { offset: 2, atMs: NOW }, log: fourRuns },
-  ],
-  [
-    'restarts in front of a transaction marker',
-    {
-      committed: 2,
-      start: { offset: 2, restarts: 3, atMs: NOW },
-      log: { ...fourRuns, isTransactional: true, highWatermark: 3 },
-    },
   ],
   ['the commit interval of Streams and Connect', { committed: null, group: { isManaged: true } }],
   ['the console consumer', { committed: null, group: { groupId: 'console-consumer-1' } }],

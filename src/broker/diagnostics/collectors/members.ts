@@ -46,7 +46,6 @@ export interface Member extends Membership {
   /** Null if unknown, as after a coordinator failover. */
   sessionTimeoutMs: number | null;
   pollIntervalMs: number | null;
-  lastRequestMs: number;
   /** The time between its last two requests. */
   silenceMs: number;
   /** Set when it leaves one poll interval after its last progress. If it carries on, its poll timer may have made it leave. */
@@ -256,6 +255,7 @@ export class MemberCollector {
       const start = this.#starts.get(startKey(group.groupId, partition));
       if (start === undefined || partition.offset === null) continue;
       advance += Math.abs(partition.offset - start.committed);
+      member.hasCommitted ||= partition.offset > Math.max(start.committed, 0);
       start.committed = partition.offset;
     }
     if (advance > 0) member.progressMs = nowMs;
@@ -316,6 +316,7 @@ function newMember(group: TrackedGroup, memberId: string, link: Link, nowMs: num
     lastRequestMs: nowMs,
     silenceMs: 0,
     progressMs: nowMs,
+    hasCommitted: false,
     isPollSuspect: false,
     started: [],
     subscriptions: [],

@@ -1,5 +1,7 @@
 import { type FindingCode, mergeFindings } from '../../../../protocol/samsa/diagnostics.ts';
 import type { Evidence } from '../evidence.ts';
+import { alreadyConsumed } from './already-consumed.ts';
+import { blockedQueue } from './blocked-queue.ts';
 import { commitPerRecord } from './commit-per-record.ts';
 import { deletedBeforeRead } from './deleted-before-read.ts';
 import type { Detector, Found } from './detector.ts';
@@ -28,23 +30,20 @@ import { wrongTopic } from './wrong-topic.ts';
 const DETECTORS: readonly Detector[] = [
   ...[wrongListener, unreachableAddress, wrongTopic, startsAtLatest, mixedSubscriptions, idleConsumers],
   ...[openTransaction, slowHandler, poisonPill, rebalanceLoop, neverCommits, deletedBeforeRead],
-  ...[requestFailed, missingCodec, stalledConsumer, wrongCommit, expiredTimestamp],
+  ...[requestFailed, missingCodec, stalledConsumer, blockedQueue, wrongCommit, expiredTimestamp, alreadyConsumed],
   ...[keySplit, producerFenced, recordRejected, schemaIds, producerPerRecord, commitPerRecord],
 ];
+
+const STALL_CAUSES = ['slow-handler', 'poison-pill', 'rebalance-loop', 'never-commits', 'wrong-commit'] as const;
 
 /** For each symptom, the findings that explain it if the same group has them. */
 const CAUSES: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
   'poison-pill': ['slow-handler', 'missing-codec'],
   'rebalance-loop': ['slow-handler', 'poison-pill'],
   'never-commits': ['slow-handler', 'poison-pill', 'wrong-commit'],
-  'stalled-consumer': [
-    'missing-codec',
-    'slow-handler',
-    'poison-pill',
-    'rebalance-loop',
-    'never-commits',
-    'wrong-commit',
-  ],
+  'stalled-consumer': ['missing-codec', ...STALL_CAUSES],
+  'slow-batch': STALL_CAUSES,
+  'already-consumed': ['starts-at-latest', 'missing-topic', 'empty-topic', 'wrong-commit'],
   'idle-consumers': ['mixed-subscriptions'],
 };
 

@@ -5,7 +5,17 @@ import { shellCommand, someOf } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupPartition, GroupView, Incident, Read } from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
 
-export type Found = Omit<ApplicationFinding, 'sinceMs'>;
+/** The first uncommitted offset of a consumer that is no longer running. */
+export interface Stop extends TopicPartition {
+  readonly offset: number;
+  /** The offset at which its last run began. */
+  readonly firstOffset: number;
+  /** Whether it disconnected without leaving its group, and therefore without a final commit. */
+  readonly wasKilled: boolean;
+}
+
+/** `stops` is set only at the end of a test, which then looks for malformed records there (ADR 0230). */
+export type Found = Omit<ApplicationFinding, 'sinceMs'> & { readonly stops?: readonly Stop[] };
 export type Detector = (evidence: Evidence) => Found[];
 
 type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' | 'topics';
@@ -61,6 +71,11 @@ export function hasSeenCommits({ groupId, isManaged, partitions }: GroupView): b
 /** Whether the group has had the same members and assignment for a while. */
 export function isSettled({ isStable, history }: GroupView, { nowMs, settleMs }: Evidence): boolean {
   return isStable && nowMs - history.changedMs >= settleMs;
+}
+
+/** How long a consumer may go without progress: 30 seconds, or 3 for a test whose wait has already failed. */
+export function stallMs({ settleMs }: Evidence): number {
+  return Math.max(6 * settleMs, 3000);
 }
 
 export function seconds(ms: number): string {

@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Evidence, type GroupPartition, RECENT_MS, type Read, type Start } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, found, showAndSkip, withMemberReads } from './detector.ts';
+import { type Detector, type Found, found, showAndSkip, withMemberReads } from './detector.ts';
 
 /** Applications commonly retry a record three times. */
 const MIN_RETRIES = 4;
@@ -25,20 +25,25 @@ export const poisonPill: Detector = (evidence) =>
       const retries = retried(reads, start, partition, group.partitions.length > 1, evidence);
       const stuck = retries ?? restarted(reads, start, partition, evidence.nowMs);
       if (stuck === undefined || (committed ?? -1) > stuck.offset) return [];
-      const { offset, times, isCertain } = stuck;
-      const { client } = start.member;
-      return found(client, {
-        code: 'poison-pill',
-        status: isCertain ? 'warning' : 'note',
-        groupId: group.groupId,
-        topic: partition.topic,
-        partition: partition.partition,
-        offset,
-        text: `${nameOf(client)} in group ${group.groupId} has received offset ${offset} of ${partitionName(partition)} ${times} times without committing it${start.restarts > 0 ? ', and has restarted in between' : ''}.`,
-        advice: `${isCertain ? 'This' : 'Unless it pauses or waits on purpose, this'} record, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. ${showAndSkip(group.groupId, partition, offset)}`,
-      });
+      const finding = describe(group.groupId, partition, start, stuck);
+      const wasKilled = start.member.end === 'disconnected';
+      const hasExited = wasKilled || group.members.length === 0;
+      const stop = { ...partition, offset: stuck.offset, firstOffset: stuck.offset, wasKilled };
+      return evidence.isFinal && hasExited ? { ...finding, stops: [stop] } : finding;
     }),
   );
+
+type Stuck = { readonly offset: number; readonly times: number; readonly isCertain: boolean };
+
+function describe(groupId: string, at: GroupPartition, start: Start, { offset, times, isCertain }: Stuck): Found {
+  const { client } = start.member;
+  const restarts = start.restarts > 0 ? ', and has restarted in between' : '';
+  const record = isCertain ? 'This record' : 'Unless it pauses or waits on purpose, this record';
+  const text = `${nameOf(client)} in group ${groupId} has received offset ${offset} of ${partitionName(at)} ${times} times without committing it${restarts}.`;
+  const advice = `${record}, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. ${showAndSkip(groupId, at, offset)}`;
+  const status = isCertain ? 'warning' : 'note';
+  return found(client, { code: 'poison-pill', status, groupId, ...at, offset, text, advice });
+}
 
 function retried(
   reads: readonly Read[],

@@ -1,95 +1,143 @@
-import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
-import { type Evidence, type GroupPartition, type GroupView, RECENT_MS, type Read } from '../evidence.ts';
-import { isSameClient, nameOf } from '../libraries.ts';
+import { groupByTopic, partitionName } from '../../../../protocol/topic-partition.ts';
+import { count } from '../../../common/collections/wording.ts';
+import { type Evidence, type GroupPartition, type GroupView, RECENT_MS, type Read, type Start } from '../evidence.ts';
+import { isSameClient, nameOf, type Sender } from '../libraries.ts';
 import {
   type Detector,
   type Found,
   found,
   hasSeenCommits,
   isFetching,
+  MAX_TOPICS,
   SKEW_MS,
+  type Stop,
   seconds,
   showAndSkip,
   showRecord,
+  stallMs,
+  UNCOMMITTED_MS,
 } from './detector.ts';
 
-/** A consumer that is gone is reported for this long. */
-const GONE_MS = 10 * RECENT_MS;
+/** A consumer that has exited is reported for this long. */
+const EXITED_MS = 10 * RECENT_MS;
+
+interface Stall extends Stop {
+  readonly cause: ReturnType<typeof causeWhileRunning | typeof causeOfExit>;
+  readonly client: Sender;
+  readonly forMs: number;
+  readonly lag: number;
+}
 
 /**
  * A consumer has had records to process for a while, and has committed nothing. A long job looks like a hung handler, and
- * a shutdown like a crash, so it is a note. A queue that delivers nothing while its workers are idle is a warning.
+ * a shutdown like a crash, so it is a note. A group gets one finding per cause, however many partitions are affected.
  */
-export const stalledConsumer: Detector = (evidence) => [
-  ...evidence.groups.flatMap((group) =>
-    hasSeenCommits(group) ? group.partitions.flatMap((each) => stalled(group, each, evidence)).slice(0, 3) : [],
-  ),
-  ...evidence.queues.flatMap(({ groupId, sinceMs, maxLocks, waiting, ...record }) => {
-    if (evidence.nowMs - sinceMs < stallMs(evidence)) return [];
-    const raise = shellCommand`samsa config set group ${groupId} share.partition.max.record.locks=4000`;
-    return found(undefined, {
-      code: 'stalled-consumer',
-      status: 'warning',
-      groupId,
-      ...record,
-      text: `Queue ${groupId} has delivered nothing for ${seconds(evidence.nowMs - sinceMs)}, with ${count(waiting, 'record')} waiting, because offset ${record.offset} of ${partitionName(record)} is unfinished. A partition delivers at most ${maxLocks} records past its oldest unfinished one.`,
-      advice: `Give the handler a timeout, or move long jobs to a queue of their own.${maxLocks < 4000 ? ` To wait less often, run: ${raise}.` : ''} See the job with: ${showRecord(record, record.offset)}`,
-    });
-  }),
-];
+export const stalledConsumer: Detector = (evidence) =>
+  evidence.groups.filter(hasSeenCommits).flatMap((group) => {
+    const stalls = group.partitions.flatMap((each) => stallOf(group, each, evidence) ?? []);
+    const byCause = groupByTopic(stalls.map((stall) => [stall.cause, stall] as const));
+    return byCause.map(([, same]) => describe(group, same, evidence));
+  });
 
-/** 30 seconds, or 3 for a test whose wait has already failed. */
-function stallMs({ settleMs }: Evidence): number {
-  return Math.max(6 * settleMs, 3000);
-}
-
-function stalled({ groupId, members }: GroupView, partition: GroupPartition, evidence: Evidence): Found[] {
+function stallOf({ members }: GroupView, view: GroupPartition, evidence: Evidence): Stall | undefined {
   const { nowMs, settleMs, isFinal } = evidence;
-  const { start, log, owner, committed } = partition;
-  if (start === undefined || log === undefined) return [];
-  const { client, joinedMs, progressMs, end, endedMs } = start.member;
-  const isMember = owner?.memberId === start.member.memberId;
+  const { topic, partition, start, log, owner, committed } = view;
+  if (start === undefined || log === undefined) return undefined;
+  const { memberId, client, joinedMs, progressMs, end, endedMs } = start.member;
+  const isOwner = owner?.memberId === memberId;
   // Outside a test, a consumer that was killed is usually being restarted.
-  const isGone = end === 'left' || (isFinal && end === 'disconnected');
-  if ((!isMember && members.length > 0) || (end !== null && !isGone)) return [];
-  const read = log.reads.findLast(
-    (each) =>
-      isSameClient(each.client, client) &&
-      each.fetchedMs >= joinedMs - SKEW_MS &&
-      each.firstMs <= (endedMs ?? nowMs) &&
-      (isGone || each.closedMs === null),
-  );
-  if (read === undefined) return [];
-  const offset = committed ?? read.firstOffset;
-  const offer = read.offers.find(({ endOffset }) => endOffset > offset + Number(log.isTransactional));
-  if (offer === undefined || offset < log.logStartOffset) return [];
-  // An application that never commits, and one that skips aborted records, go on fetching without a commit.
-  const mayHaveRead = committed === null || (log.isTransactional && read.furthestOffset >= offer.endOffset);
-  if (mayHaveRead && (isGone ? hasFetchedOn(read) : isFetching(read, nowMs, stallMs(evidence)))) return [];
-  const forMs = nowMs - (endedMs ?? Math.max(progressMs, offer.atMs));
+  const hasExited = end === 'left' || (isFinal && end === 'disconnected');
+  const isBeingReplaced = (!isOwner && members.length > 0) || (end !== null && !hasExited);
+  if (isBeingReplaced) return undefined;
+
+  const reads = log.reads.filter((each) => isSameClient(each.client, client) && each.firstMs <= (endedMs ?? nowMs));
+  const read = reads.findLast((each) => each.fetchedMs >= joinedMs - SKEW_MS && (hasExited || each.closedMs === null));
+  if (read === undefined) return undefined;
+  const { firstOffset, furthestOffset } = read;
+  const offset = committed ?? firstOffset;
+  const uncommitted = read.offers.find(({ endOffset }) => endOffset > offset + Number(log.isTransactional));
+  if (uncommitted === undefined || offset < log.logStartOffset) return undefined;
+
+  // Most clients prefetch, so their fetches prove no progress if they die before the first auto-commit is due.
+  const diedEarly =
+    end === 'disconnected' && client.family !== 'kafkajs' && endedMs! - uncommitted.atMs < UNCOMMITTED_MS;
+  const mayNeverCommit = committed === null && !diedEarly;
+  const mayBeAborted = log.isTransactional && furthestOffset >= uncommitted.endOffset;
+  const keptFetching = hasExited ? furthestOffset > firstOffset : isFetching(read, nowMs, stallMs(evidence));
+  if (keptFetching && (mayNeverCommit || mayBeAborted)) return undefined;
+
+  const forMs = nowMs - (endedMs ?? Math.max(progressMs, uncommitted.atMs));
   // kafkajs waits for about ten seconds before it restarts a consumer.
-  if (isGone ? forMs < 4 * settleMs || forMs > GONE_MS : forMs < stallMs(evidence)) return [];
-  const [at, see] = [`offset ${offset} of ${partitionName(partition)}`, showAndSkip(groupId, partition, offset)];
-  const hasGivenUp = isGone && read.rewind?.offset === offset && read.rewind.count > start.rejoins;
-  return [
-    found(client, {
-      code: 'stalled-consumer',
-      status: isFinal && hasGivenUp ? 'warning' : 'note',
-      groupId,
-      topic: partition.topic,
-      partition: partition.partition,
-      offset,
-      text: isGone
-        ? `${nameOf(client)} has left group ${groupId} at ${at}, without committing the records that it had received from there. Nobody has taken over.`
-        : `${nameOf(client)} in group ${groupId} has been at ${at} for at least ${seconds(forMs)}, with a lag of ${log.highWatermark - offset}.${isMember ? '' : ' It is still connected, but its session has expired.'}`,
-      advice: isGone
-        ? `Unless it was shut down, this record or one after it has crashed it. ${client.family === 'kafkajs' ? 'kafkajs does not restart after a SyntaxError or TypeError. ' : ''}Catch errors in the handler. ${see}`
-        : `Unless its work takes this long, the handler is hanging on this record or one after it${client.family === 'librdkafka' ? ', or with auto-commit on the one before' : ''}. Give its calls a timeout. ${see}`,
-    }),
-  ];
+  const isDue = hasExited ? forMs >= 4 * settleMs && forMs <= EXITED_MS : forMs >= stallMs(evidence);
+  if (!isDue) return undefined;
+  const cause = hasExited
+    ? causeOfExit(start, offset, read, reads)
+    : causeWhileRunning(start, isOwner, forMs, evidence);
+  const lag = log.highWatermark - offset;
+  return { topic, partition, offset, firstOffset, wasKilled: end === 'disconnected', cause, client, forMs, lag };
 }
 
-function hasFetchedOn({ furthestOffset, firstOffset }: Read): boolean {
-  return furthestOffset > firstOffset;
+/**
+ * kafkajs sends heartbeats between records, so they show that its handler returns. Other clients send them in the
+ * background, and so does kafkajs in a cluster, whenever a fetch from another broker is empty.
+ */
+function causeWhileRunning({ member }: Start, isOwner: boolean, forMs: number, { nowMs, brokerCount }: Evidence) {
+  if (!isOwner) return 'session expired';
+  const heartbeatsShowProgress = member.client.family === 'kafkajs' && brokerCount === 1;
+  const sendsHeartbeats = nowMs - member.lastRequestMs < forMs / 2;
+  return heartbeatsShowProgress && sendsHeartbeats ? 'slow' : 'slow or hung';
+}
+
+function causeOfExit({ rejoins }: Start, offset: number, read: Read, reads: readonly Read[]) {
+  const hasRetried = read.rewind?.offset === offset && read.rewind.count > rejoins;
+  if (hasRetried) return 'exited after retries';
+  const earlierRuns = reads.filter(({ closedMs }) => closedMs !== null && closedMs <= read.firstMs);
+  const wasReceivedBefore = earlierRuns.some(({ offers }) => offers.some(({ endOffset }) => endOffset > offset));
+  return read.firstOffset === offset && wasReceivedBefore ? 'exited again' : 'exited';
+}
+
+function describe({ groupId }: GroupView, stalls: readonly Stall[], { isFinal }: Evidence): Found {
+  const first = stalls[0]!;
+  const { cause, client, topic, partition, offset, forMs } = first;
+  const topics = [...new Set(stalls.map((each) => each.topic))].slice(0, MAX_TOPICS);
+  const common = { status: 'note', groupId, topic, topics, advice: adviceFor(groupId, first) } as const;
+  const lasting = `for at least ${seconds(forMs)}, with a lag of ${stalls.reduce((sum, { lag }) => sum + lag, 0)}`;
+  if (cause === 'slow') {
+    const text = `${nameOf(client)} in group ${groupId} has not committed ${lasting}. It still sends heartbeats, so unless it is paused, it is slowly working through a batch.`;
+    return found(client, { ...common, code: 'slow-batch', text });
+  }
+  const others = stalls.length > 1 ? ` (and is behind in ${count(stalls.length - 1, 'other partition')})` : '';
+  const at = `offset ${offset} of ${partitionName(first)}${others}`;
+  const waiting = `${nameOf(client)} in group ${groupId} has been at ${at} ${lasting}.`;
+  const left = `${nameOf(client)} has left group ${groupId} at ${at}, without committing the records that it had received from there. Nobody has taken over.`;
+  const text = {
+    'slow or hung': waiting,
+    'session expired': `${waiting} It is still connected, but its session has expired.`,
+    exited: left,
+    'exited again': `${left} Its previous run did not get past that offset either.`,
+    'exited after retries': `${left} It had retried that offset.`,
+  }[cause];
+  const status = isFinal && cause === 'exited after retries' ? 'warning' : 'note';
+  const finding = found(client, { ...common, code: 'stalled-consumer', status, partition, offset, text });
+  // A running member may have handled a malformed record, and be about to commit it.
+  return isFinal && cause !== 'slow or hung' ? { ...finding, stops: stalls } : finding;
+}
+
+/** Skipping loses a record, so it is offered only if the consumer has stopped at that record more than once. */
+function adviceFor(groupId: string, stall: Stall): string {
+  const { cause, client, offset } = stall;
+  const show = `See the first uncommitted record with: ${showRecord(stall, offset)}`;
+  const skip = showAndSkip(groupId, stall, offset);
+  const noRestart = client.family === 'kafkajs' ? ' kafkajs does not restart after a SyntaxError or TypeError.' : '';
+  const crash = `Unless it was shut down, this record or one after it has crashed it.${noRestart} Catch errors in the handler.`;
+  const previous = client.family === 'librdkafka' ? ', or with auto-commit on the one before' : '';
+  const hang = `hanging on this record or one after it${previous}. Give its calls a timeout. ${show}`;
+  return {
+    slow: 'kafkajs commits once per batch, so a crash would repeat the whole batch. To commit more often, pass autoCommitInterval to consumer.run().',
+    'slow or hung': `If it is slow and commits per batch, commit more often. Otherwise, the handler may be ${hang}`,
+    'session expired': `Unless its work takes this long, the handler is ${hang}`,
+    exited: `${crash} Restart it to see whether it stops here again. ${show}`,
+    'exited again': `${crash} ${skip}`,
+    'exited after retries': `${crash} ${skip}`,
+  }[cause];
 }

@@ -1,5 +1,5 @@
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { Evidence, MissingTopic } from '../evidence.ts';
+import type { Evidence, GroupView, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
 import { type Detector, type Found, found, isSettled } from './detector.ts';
 
@@ -8,52 +8,52 @@ const MIN_LOOKUPS = 3;
 const MAX_MISSING_PER_GROUP = 10;
 
 /** A client uses a topic that does not exist, or subscribes to an empty topic next to a similar one with records. */
-export const wrongTopic: Detector = (evidence) => {
-  const { nowMs, settleMs, isFinal, groups, missingTopics, similar } = evidence;
-  const isRetrying = ({ requests, topic, sinceMs, lastMs }: MissingTopic): boolean =>
-    requests >= MIN_LOOKUPS && (similar.has(topic) || lastMs - sinceMs >= settleMs);
-  const findings = missingTopics
-    .filter(({ sinceMs }) => nowMs - sinceMs >= settleMs)
-    .filter((lookup) => lookup.groupId !== null || isRetrying(lookup))
-    .filter((lookup) => !readsSimilar(lookup, evidence))
-    .map((lookup) => missing(lookup, evidence));
-  for (const group of groups) {
-    if (!isSettled(group, evidence)) continue;
-    const { groupId, members } = group;
-    const subscribers = new Map(
-      members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])),
-    );
-    // A test may stop its consumer before it checks the findings.
-    for (const { topic, start } of isFinal && members.length === 0 ? group.partitions : [])
-      if (start !== undefined && evidence.partitionCount(topic)) subscribers.set(topic, start.member.client);
-    let missingLeft = MAX_MISSING_PER_GROUP;
-    for (const [topic, client] of subscribers) {
-      const other = similar.get(topic);
-      if (other !== undefined && subscribers.has(other)) continue;
-      const records = other === undefined ? 0 : (evidence.written(other) ?? 0);
-      if (evidence.partitionCount(topic) === undefined) {
-        if (other !== undefined || missingLeft-- > 0) findings.unshift(missing({ client, topic, groupId }, evidence));
-      } else if (other !== undefined && records > 0 && evidence.written(topic) === 0) {
-        // Two topics that each have their own consumers may both be intended.
-        const isRead = groups.some(({ partitions }) => partitions.some((each) => each.topic === other));
-        findings.push(
-          found(client, {
-            code: 'empty-topic',
-            status: isFinal && !isRead ? 'warning' : 'note',
-            groupId,
-            topic,
-            topics: [topic, other],
-            text: `${nameOf(client)} subscribes to ${topic}, which has never had a record, while ${other} has had ${count(records, 'record')}.`,
-            advice:
-              'If one of the names is a typo, correct it. A misspelled topic is created automatically on first use.',
-          }),
-        );
-      }
-    }
-  }
-  // Queue workers subscribe to their retry topic before it exists.
-  return findings.filter(({ topic }) => !topic?.startsWith('samsa.'));
-};
+export const wrongTopic: Detector = (evidence) =>
+  [
+    ...evidence.groups.filter((group) => isSettled(group, evidence)).flatMap((group) => ofGroup(group, evidence)),
+    ...evidence.missingTopics.filter((each) => isAwaited(each, evidence)).map((each) => missing(each, evidence)),
+    // Queue workers subscribe to their retry topic before it exists.
+  ].filter(({ topic }) => !topic?.startsWith('samsa.'));
+
+type Use = Pick<MissingTopic, 'client' | 'topic' | 'groupId'>;
+
+function isAwaited(lookup: MissingTopic, evidence: Evidence): boolean {
+  const { nowMs, settleMs, similar } = evidence;
+  const { requests, topic, groupId, sinceMs, lastMs } = lookup;
+  const isRetrying = requests >= MIN_LOOKUPS && (similar.has(topic) || lastMs - sinceMs >= settleMs);
+  return nowMs - sinceMs >= settleMs && (groupId !== null || isRetrying) && !readsSimilar(lookup, evidence);
+}
+
+function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence): Found[] {
+  const { isFinal, similar, partitionCount } = evidence;
+  const subscribers = new Map(members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])));
+  // A test may stop its consumer before it checks the findings.
+  for (const { topic, start } of isFinal && members.length === 0 ? partitions : [])
+    if (start !== undefined && partitionCount(topic)) subscribers.set(topic, start.member.client);
+  let missingLeft = MAX_MISSING_PER_GROUP;
+  return [...subscribers].flatMap(([topic, client]) => {
+    const [use, other] = [{ client, topic, groupId }, similar.get(topic)];
+    const exists = partitionCount(topic) !== undefined;
+    if (other === undefined) return !exists && missingLeft-- > 0 ? missing(use, evidence) : [];
+    if (subscribers.has(other)) return [];
+    if (!exists) return missing(use, evidence);
+    return isLikelyTypo(topic, other, evidence) ? empty(use, other, evidence) : [];
+  });
+}
+
+function isLikelyTypo(topic: string, other: string, { written, createdTopics }: Evidence): boolean {
+  const areBothIntended = createdTopics.has(topic) && createdTopics.has(other);
+  return !areBothIntended && written(topic) === 0 && (written(other) ?? 0) > 0;
+}
+
+function empty({ client, topic, groupId }: Use, other: string, { groups, isFinal, written }: Evidence): Found {
+  // Two topics that each have their own consumers may both be intended.
+  const isOtherRead = groups.some(({ partitions }) => partitions.some((each) => each.topic === other));
+  const status = isFinal && !isOtherRead ? 'warning' : 'note';
+  const text = `${nameOf(client)} subscribes to ${topic}, which has never had a record, while ${other} has had ${count(written(other)!, 'record')}.`;
+  const advice = 'If one of the names is a typo, correct it. A misspelled topic is created automatically on first use.';
+  return found(client, { code: 'empty-topic', status, groupId, topic, topics: [topic, other], text, advice });
+}
 
 /** Whether the client or its group reads the similar topic, so that it has no typo, or has corrected it. */
 function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, similar }: Evidence): boolean {
@@ -62,10 +62,7 @@ function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, simi
   return other !== undefined && (consumes.includes(other) || members.some(({ topics }) => topics?.includes(other)));
 }
 
-function missing(
-  { client, topic, groupId }: Pick<MissingTopic, 'client' | 'topic' | 'groupId'>,
-  evidence: Evidence,
-): Found {
+function missing({ client, topic, groupId }: Use, evidence: Evidence): Found {
   const other = evidence.similar.get(topic);
   const create = shellCommand`samsa topic create ${topic}`;
   return found(client, {
