@@ -1,5 +1,5 @@
-import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found } from './detector.ts';
+import { nameOf, type Sender, termsOf } from '../libraries.ts';
+import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_PER_SECOND = 40;
 /** On a slow link, commits keep the rate low, and the group falls behind instead. */
@@ -18,12 +18,12 @@ export const commitPerRecord: Detector = ({ groups, nowMs }) =>
       0,
     );
     const isBehind = lag > perSecond * BEHIND_SECONDS;
-    if (perSecond < (isBehind ? MIN_PER_SECOND_IF_BEHIND : MIN_PER_SECOND) || nowMs - atMs > CURRENT_MS) return [];
-    return found(client, {
-      code: 'commit-per-record',
-      status: 'note',
-      groupId,
-      text: `${nameOf(client)} in group ${groupId} commits after every record, ${Math.round(perSecond)} times per second. Each commit is a round trip and a replicated write.`,
-      advice: `${termsOf(client).commitLess}.`,
-    });
+    const isFrequent = perSecond >= (isBehind ? MIN_PER_SECOND_IF_BEHIND : MIN_PER_SECOND);
+    return isFrequent && nowMs - atMs <= CURRENT_MS ? describe(groupId, client, perSecond) : [];
   });
+
+function describe(groupId: string, client: Sender, perSecond: number): Found {
+  const text = `${nameOf(client)} in group ${groupId} commits after every record, ${Math.round(perSecond)} times per second. Each commit is a round trip and a replicated write.`;
+  const advice = `${termsOf(client).commitLess}.`;
+  return found(client, { code: 'commit-per-record', status: 'note', groupId, text, advice });
+}

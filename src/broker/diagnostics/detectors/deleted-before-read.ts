@@ -22,51 +22,48 @@ function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Re
     .findLast(({ offset, wasReading, atMs }) => nowMs - atMs < LOSS_MS && (wasReading || offset === start?.offset));
   if (skip === undefined || start === undefined) {
     if (!isStable || members.length > 0 || committed === null || log === undefined) return [];
-    return describe(partition, committed, log.logStartOffset, { groupId, status: 'note' }, (records) => {
-      return `Group ${groupId} will never receive ${records}, although its lag includes them: they have been deleted.`;
-    });
+    return describe(partition, committed, log.logStartOffset, { kind: 'pending', groupId });
   }
   const { offset: from, logStartOffset: to } = skip;
   // The connection that did receive them was an earlier member's, or another application's with the same client ID.
   const wereReceived = reads.some(
     ({ outOfRange, firstOffset, furthestOffset }) => outOfRange === null && firstOffset <= from && furthestOffset >= to,
   );
-  const about = { groupId, client: start.member.client, status: wereReceived ? 'note' : 'warning' } as const;
-  return describe(partition, from, to, about, (records) => {
-    return `Group ${groupId} ${wereReceived ? 'may have' : 'has'} missed ${records}, ${BECAUSE}.`;
-  });
+  const kind = wereReceived ? 'possible' : 'certain';
+  return describe(partition, from, to, { kind, groupId, client: start.member.client });
 }
 
 /** This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept. */
 function ofReaders(log: PartitionView, nowMs: number): Found[] {
   return log.reads.flatMap(({ client, outOfRange: skip }) => {
     if (!skip?.wasReading || nowMs - skip.atMs >= LOSS_MS) return [];
-    // Tools that tail a topic lose nothing that matters, and cannot be told from applications.
-    return describe(log, skip.offset, skip.logStartOffset, { client, status: 'note' }, (records) => {
-      return `${nameOf(client)} has missed ${records}, ${BECAUSE}.`;
-    });
+    return describe(log, skip.offset, skip.logStartOffset, { kind: 'certain', groupId: null, client });
   });
+}
+
+interface Loss {
+  readonly kind: 'pending' | 'possible' | 'certain';
+  readonly groupId: string | null;
+  readonly client?: Sender;
 }
 
 function describe(
   { topic, partition }: TopicPartition,
   from: number,
   to: number,
-  { client, ...fields }: Pick<Found, 'status'> & { readonly groupId?: string; readonly client?: Sender },
-  textOf: (records: string) => string,
+  { kind, groupId, client }: Loss,
 ): Found[] {
   // A single offset may be a transaction marker.
   if (to - from < 2) return [];
+  const who = groupId === null ? nameOf(client!) : `Group ${groupId}`;
   const records = `${count(to - from, 'record')} of ${partitionName({ topic, partition })} (offsets ${from} to ${to - 1})`;
-  return [
-    found(client, {
-      ...fields,
-      code: 'deleted-before-read',
-      topic,
-      partition,
-      offset: to,
-      text: textOf(records),
-      advice: `Keep consumers running, or keep records longer with retention.ms and retention.bytes. See them with: ${shellCommand`samsa config get topic ${topic} --all`}`,
-    }),
-  ];
+  const text = {
+    pending: `${who} will never receive ${records}, although its lag includes them: they have been deleted.`,
+    possible: `${who} may have missed ${records}, ${BECAUSE}.`,
+    certain: `${who} has missed ${records}, ${BECAUSE}.`,
+  }[kind];
+  const advice = `Keep consumers running, or keep records longer with retention.ms and retention.bytes. See them with: ${shellCommand`samsa config get topic ${topic} --all`}`;
+  // A reader without a group may be a tool that tails the topic, and loses nothing that matters.
+  const status = kind === 'certain' && groupId !== null ? 'warning' : 'note';
+  return [found(client, { code: 'deleted-before-read', status, groupId, topic, partition, offset: to, text, advice })];
 }

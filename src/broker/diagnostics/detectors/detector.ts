@@ -1,4 +1,7 @@
-/** What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. */
+/**
+ * What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. It first
+ * decides whether there is a mistake, and then passes the facts to a separate function that words the finding.
+ */
 import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { shellCommand, someOf } from '../../../common/collections/wording.ts';
@@ -36,8 +39,10 @@ export function found(
   return { code, status, text, advice, clientId, library, groupId, transactionalId, topic, partition, offset, topics };
 }
 
+export type IncidentOf<Kind extends Incident['kind']> = Incident & { readonly kind: Kind };
+
 export function incidentsOf<Kind extends Incident['kind']>({ incidents }: Evidence, kind: Kind) {
-  return incidents.filter((incident): incident is Incident & { readonly kind: Kind } => incident.kind === kind);
+  return incidents.filter((incident): incident is IncidentOf<Kind> => incident.kind === kind);
 }
 
 /** The open connections on which the partition's owner may be fetching it. */

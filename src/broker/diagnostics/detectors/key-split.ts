@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { KeySample } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, showRecord } from './detector.ts';
+import { type Detector, type Found, found, showRecord } from './detector.ts';
 
 /**
  * Two producers send one key to different partitions. It is a warning if each follows a well-known hash function, as
@@ -18,20 +18,22 @@ export const keySplit: Detector = ({ keys, partitionCount }) => {
       for (const other of producers) {
         if (other.partitioners.includes('murmur2')) continue;
         const split = [...other.keys].find(([hash, at]) => (usual.keys.get(hash) ?? at).partition !== at.partition);
-        if (split === undefined) continue;
-        const [here, there] = [usual.keys.get(split[0])!, split[1]];
-        return found(other.client, {
-          code: 'key-split',
-          status: other.partitioners.length > 0 ? 'warning' : 'note',
-          topic,
-          text: `${nameOf(usual.client)} sends a key of ${topic} to partition ${here.partition}, and ${nameOf(other.client)} sends the same key to partition ${there.partition}. Records with that key can be consumed out of order.`,
-          advice: `Use the same partitioner in all producers. To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`,
-        });
+        if (split !== undefined) return describe(topic, usual, other, split[0]);
       }
     }
     return [];
   });
 };
+
+type Producer = ReturnType<typeof combined>;
+
+function describe(topic: string, usual: Producer, other: Producer, keyHash: number): Found {
+  const [here, there] = [usual.keys.get(keyHash)!, other.keys.get(keyHash)!];
+  const status = other.partitioners.length > 0 ? 'warning' : 'note';
+  const text = `${nameOf(usual.client)} sends a key of ${topic} to partition ${here.partition}, and ${nameOf(other.client)} sends the same key to partition ${there.partition}. Records with that key can be consumed out of order.`;
+  const advice = `Use the same partitioner in all producers. To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`;
+  return found(other.client, { code: 'key-split', status, topic, text, advice });
+}
 
 function combined(parts: readonly KeySample[]) {
   const keys = new Map<number, { readonly partition: number; readonly offset: number }>();

@@ -1,5 +1,5 @@
-import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
+import { nameOf, type Sender, termsOf } from '../libraries.ts';
+import { type Detector, type Found, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /**
  * The members of a group subscribe to different topics. Most assignors support that, and it happens during deployments,
@@ -21,13 +21,16 @@ export const mixedSubscriptions: Detector = (evidence) =>
       for (const { topic } of member.partitions) if (own.has(topic)) read.set(topic, (read.get(topic) ?? 0) + 1);
     }
     const unread = topics.filter((topic) => (read.get(topic) ?? 0) < (evidence.partitionCount(topic) ?? 0));
-    const effect = unread.length === 0 ? '' : ` As a result, nobody reads some or all partitions of ${some(unread)}.`;
-    return found(other.client, {
-      code: 'mixed-subscriptions',
-      status: unread.length === 0 ? 'note' : 'warning',
-      groupId,
-      topics: [...new Set([first.names, other.names, unread].flatMap((names) => names.slice(0, MAX_TOPICS)))],
-      text: `The members of group ${groupId} subscribe to different topics: ${nameOf(first.client)} to ${some(first.names)}, and ${nameOf(other.client)} to ${some(other.names)}.${effect}`,
-      advice: `If these are different applications, give each its own ${termsOf(other.client).groupId}. Members of one group divide the records among them, and rebalance together.`,
-    });
+    return describe(groupId, first, other, unread);
   });
+
+type Subscription = { readonly client: Sender; readonly names: readonly string[] };
+
+function describe(groupId: string, first: Subscription, other: Subscription, unread: readonly string[]): Found {
+  const status = unread.length === 0 ? 'note' : 'warning';
+  const topics = [...new Set([first.names, other.names, unread].flatMap((names) => names.slice(0, MAX_TOPICS)))];
+  const effect = unread.length === 0 ? '' : ` As a result, nobody reads some or all partitions of ${some(unread)}.`;
+  const text = `The members of group ${groupId} subscribe to different topics: ${nameOf(first.client)} to ${some(first.names)}, and ${nameOf(other.client)} to ${some(other.names)}.${effect}`;
+  const advice = `If these are different applications, give each its own ${termsOf(other.client).groupId}. Members of one group divide the records among them, and rebalance together.`;
+  return found(other.client, { code: 'mixed-subscriptions', status, groupId, topics, text, advice });
+}

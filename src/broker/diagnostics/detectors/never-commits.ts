@@ -1,5 +1,14 @@
-import { fetchesInBackground, nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, isFetching, ownerReads, SKEW_MS, seconds, UNCOMMITTED_MS } from './detector.ts';
+import { fetchesInBackground, nameOf, type Sender, termsOf } from '../libraries.ts';
+import {
+  type Detector,
+  type Found,
+  found,
+  isFetching,
+  ownerReads,
+  SKEW_MS,
+  seconds,
+  UNCOMMITTED_MS,
+} from './detector.ts';
 
 /** A group has been receiving records for a while and has committed none. Some applications store offsets elsewhere. */
 export const neverCommits: Detector = ({ groups, nowMs }) =>
@@ -24,14 +33,14 @@ export const neverCommits: Detector = ({ groups, nowMs }) =>
             offset - Math.max(firstOffset, start.offset) > (log?.isTransactional ? 1 : 0),
         );
       if (read === undefined) continue;
-      return found(owner.client, {
-        code: 'never-commits',
-        status: 'note',
-        groupId,
-        topic,
-        text: `${nameOf(owner.client)} has been reading ${topic} for ${seconds(nowMs - Math.max(start.atMs, read.firstDeliveryMs!))}, but its group ${groupId} has committed nothing in that time. After a restart, it will not resume where it stopped.`,
-        advice: `${termsOf(owner.client).commit}.${mayHang ? ' If it already does, check whether the handler is hanging.' : ''}`,
-      });
+      return describe(groupId, topic, owner.client, nowMs - Math.max(start.atMs, read.firstDeliveryMs!));
     }
     return [];
   });
+
+function describe(groupId: string, topic: string, client: Sender, forMs: number): Found {
+  const text = `${nameOf(client)} has been reading ${topic} for ${seconds(forMs)}, but its group ${groupId} has committed nothing in that time. After a restart, it will not resume where it stopped.`;
+  const orHangs = fetchesInBackground(client) ? ' If it already does, check whether the handler is hanging.' : '';
+  const advice = `${termsOf(client).commit}.${orHangs}`;
+  return found(client, { code: 'never-commits', status: 'note', groupId, topic, text, advice });
+}

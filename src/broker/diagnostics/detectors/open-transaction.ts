@@ -14,14 +14,14 @@ export const openTransaction: Detector = (evidence) => [
       const { log, owner, committed } = partition;
       if (log === undefined || owner === undefined || (committed ?? 0) > log.lastStableOffset) return [];
       return ownerReads(partition).some((read) => isWaiting(read, log))
-        ? describe(log, evidence, { groupId, client: owner.client })
+        ? ofPartition(log, evidence, { groupId, client: owner.client })
         : [];
     }),
   ),
   // This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept.
   ...evidence.troubled.flatMap((log) => {
     const client = log.reads.find((read) => isWaiting(read, log))?.client;
-    return describe(log, evidence, client && { groupId: null, client });
+    return ofPartition(log, evidence, client && { groupId: null, client });
   }),
 ];
 
@@ -29,35 +29,28 @@ function isWaiting({ isReadCommitted, offset, closedMs }: Read, { lastStableOffs
   return isReadCommitted && closedMs === null && offset >= lastStableOffset;
 }
 
-function describe(
-  log: PartitionView,
-  { nowMs, settleMs, isFinal }: Evidence,
-  reader?: { readonly groupId: string | null; readonly client: Sender },
-): Found[] {
-  const { topic, partition, transaction, lastStableOffset: offset, highWatermark } = log;
+type Reader = { readonly groupId: string | null; readonly client: Sender };
+
+function ofPartition(log: PartitionView, { nowMs, settleMs, isFinal }: Evidence, reader?: Reader): Found[] {
+  const { topic, partition, transaction, lastStableOffset: offset } = log;
   if (transaction === null || nowMs - transaction.sinceMs < settleMs) return [];
-  const { producer } = transaction;
+  const { producer, sinceMs } = transaction;
+  const isAbandoned = producer?.isConnected === false;
+  const status = isAbandoned && (isFinal || reader !== undefined) ? 'warning' : 'note';
+  const owners = { groupId: reader?.groupId ?? null, transactionalId: producer?.transactionalId ?? null };
+  const fields = { ...owners, topic, partition, offset, ...wording(log, nowMs - sinceMs, isAbandoned, reader) };
+  return [found(reader?.client ?? producer?.client, { code: 'open-transaction', status, ...fields })];
+}
+
+function wording(log: PartitionView, openMs: number, isAbandoned: boolean, reader: Reader | undefined) {
+  const { transaction, lastStableOffset: offset, highWatermark } = log;
+  const producer = transaction?.producer;
   const inGroup = reader?.groupId ? ` in group ${reader.groupId}` : '';
   const who = reader === undefined ? 'read_committed consumers' : `${nameOf(reader.client)}${inGroup}`;
   const { endTransaction, transactionalId, transactionTimeout } = termsOf(producer?.client ?? { family: 'other' });
-  const whose =
-    producer === null
-      ? 'a transaction'
-      : `a transaction of ${nameOf(producer.client)} with ${transactionalId} ${producer.transactionalId}`;
-  const isAbandoned = producer?.isConnected === false;
-  return [
-    found(reader?.client ?? producer?.client, {
-      code: 'open-transaction',
-      status: isAbandoned && (isFinal || reader !== undefined) ? 'warning' : 'note',
-      groupId: reader?.groupId ?? null,
-      transactionalId: producer?.transactionalId ?? null,
-      topic,
-      partition,
-      offset,
-      text: `${who} cannot read the ${count(highWatermark - offset, 'record')} from offset ${offset} of ${partitionName(log)}, because ${whose} has been open for ${seconds(nowMs - transaction.sinceMs)}.${isAbandoned ? ' Its producer has disconnected.' : ''}`,
-      advice: isAbandoned
-        ? `Call ${endTransaction} before the producer exits. The transaction is aborted after ${transactionTimeout}, or when a producer with the same ${transactionalId} starts.`
-        : `End the transaction with ${endTransaction}.`,
-    }),
-  ];
+  const whose = producer ? ` of ${nameOf(producer.client)} with ${transactionalId} ${producer.transactionalId}` : '';
+  const text = `${who} cannot read the ${count(highWatermark - offset, 'record')} from offset ${offset} of ${partitionName(log)}, because a transaction${whose} has been open for ${seconds(openMs)}.`;
+  if (!isAbandoned) return { text, advice: `End the transaction with ${endTransaction}.` };
+  const advice = `Call ${endTransaction} before the producer exits. The transaction is aborted after ${transactionTimeout}, or when a producer with the same ${transactionalId} starts.`;
+  return { text: `${text} Its producer has disconnected.`, advice };
 }

@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { GroupView } from '../evidence.ts';
 import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, found } from './detector.ts';
+import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_REBALANCES = 4;
 /** Instances live longer than this between rolling restarts. */
@@ -12,25 +12,23 @@ const WINDOW_MS = 120_000;
 export const rebalanceLoop: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) => {
     const { groupId, history } = group;
-    const common = { code: 'rebalance-loop', status: 'warning', groupId } as const;
-    const flapping = mostOften(history.flaps.filter(({ atMs }) => nowMs - atMs < WINDOW_MS));
-    if (flapping !== undefined) {
-      const { client } = flapping[0]!;
-      return found(client, {
-        ...common,
-        text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription back and forth ${flapping.length} times within two minutes.`,
-        advice: 'Subscribe once, to all topics. To stop reading a topic for a while, pause its partitions.',
-      });
-    }
+    const flaps = mostOften(history.flaps.filter(({ atMs }) => nowMs - atMs < WINDOW_MS));
+    if (flaps !== undefined) return describeFlaps(groupId, flaps[0]!.client, flaps.length);
     const visits = shortVisits(group, nowMs);
-    if (visits === undefined) return [];
-    const { client } = visits[0]!;
-    return found(client, {
-      ...common,
-      text: `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${visits.length} times within two minutes. Each rebalance interrupts the other members.`,
-      advice: `Check whether it is crashing. Otherwise, keep one consumer open instead of creating a new one for each task, or give it its own ${termsOf(client).groupId}.`,
-    });
+    return visits === undefined ? [] : describeVisits(groupId, visits[0]!.client, visits.length);
   });
+
+function describeFlaps(groupId: string, client: Sender, times: number): Found {
+  const text = `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription back and forth ${times} times within two minutes.`;
+  const advice = 'Subscribe once, to all topics. To stop reading a topic for a while, pause its partitions.';
+  return found(client, { code: 'rebalance-loop', status: 'warning', groupId, text, advice });
+}
+
+function describeVisits(groupId: string, client: Sender, times: number): Found {
+  const text = `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${times} times within two minutes. Each rebalance interrupts the other members.`;
+  const advice = `Check whether it is crashing. Otherwise, keep one consumer open instead of creating a new one for each task, or give it its own ${termsOf(client).groupId}.`;
+  return found(client, { code: 'rebalance-loop', status: 'warning', groupId, text, advice });
+}
 
 /** The short memberships of one application, if another member has sat through them, as none does in a rolling restart. */
 function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {

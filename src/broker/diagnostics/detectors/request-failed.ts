@@ -1,7 +1,7 @@
 import { explanationOf, isTransient } from '../error-codes.ts';
-import { TRANSIENT_GAP_MS } from '../evidence.ts';
+import { type Failure, TRANSIENT_GAP_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found } from './detector.ts';
+import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_REPEATS = 3;
 /** Longer than a leader election or a coordinator failover takes. */
@@ -13,20 +13,21 @@ const TRANSIENT_MS = 15_000;
  */
 export const requestFailed: Detector = ({ failures, nowMs }) =>
   failures.flatMap((failure) => {
-    const { client, api, error, message, count, sinceMs, atMs, groupId, topic, transactionalId } = failure;
-    const { cause, fix, isMistakeIn } = explanationOf(error);
-    const isMistake = isMistakeIn?.test(api) === true;
+    const { api, error, count, sinceMs, atMs } = failure;
+    if (explanationOf(error).isMistakeIn?.test(api)) return describe(failure, 'warning');
     const hasLasted = !isTransient(error) || (atMs - sinceMs >= TRANSIENT_MS && nowMs - atMs < TRANSIENT_GAP_MS);
-    if (!isMistake && (count < MIN_REPEATS || !hasLasted)) return [];
-    const subject = topic ?? (groupId === null ? transactionalId : `group ${groupId}`);
-    const reason = (message ?? cause)?.replace(/\.?$/, '.');
-    return found(client, {
-      code: 'request-failed',
-      status: isMistake ? 'warning' : 'note',
-      groupId,
-      topic,
-      transactionalId,
-      text: `${nameOf(client)} has received ${error}${count > 1 ? ` ${count} times` : ''} from ${api}${subject === null ? '' : ` for ${subject}`}.${reason === undefined ? '' : ` ${reason[0]!.toUpperCase()}${reason.slice(1)}`}`,
-      advice: fix(termsOf(client), failure),
-    });
+    return count >= MIN_REPEATS && hasLasted ? describe(failure, 'note') : [];
   });
+
+function describe(failure: Failure, status: Found['status']): Found {
+  const { client, api, error, message, count, groupId, topic, transactionalId } = failure;
+  const { cause, fix } = explanationOf(error);
+  const times = count > 1 ? ` ${count} times` : '';
+  const subject = topic ?? (groupId === null ? transactionalId : `group ${groupId}`);
+  const request = subject === null ? api : `${api} for ${subject}`;
+  const reason = (message ?? cause)?.replace(/\.?$/, '.');
+  const why = reason === undefined ? '' : ` ${reason[0]!.toUpperCase()}${reason.slice(1)}`;
+  const text = `${nameOf(client)} has received ${error}${times} from ${request}.${why}`;
+  const advice = fix(termsOf(client), failure);
+  return found(client, { code: 'request-failed', status, groupId, topic, transactionalId, text, advice });
+}

@@ -1,6 +1,6 @@
-import { RECENT_MS } from '../evidence.ts';
+import { RECENT_MS, type Timeout } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, seconds } from './detector.ts';
+import { type Detector, type Found, found, seconds } from './detector.ts';
 
 /**
  * A member has lost its partitions although its process kept running. Only kafkajs sends heartbeats between calls of the
@@ -10,26 +10,25 @@ export const slowHandler: Detector = ({ groups, nowMs }) =>
   groups.flatMap(({ groupId, history: { timeout } }) => {
     // If the handler stays slow, it takes another timeout until it happens again.
     if (timeout === null || nowMs - timeout.atMs > timeout.timeoutMs + RECENT_MS) return [];
-    const { client, kind, timeoutMs } = timeout;
-    const terms = termsOf(client);
-    const interval = `${terms.pollInterval} (${seconds(timeoutMs)})`;
-    const isHandler = kind === 'poll' || (kind === 'session' && client.family === 'kafkajs');
-    const { cause, advice } = {
-      poll: { cause: `did not poll within ${interval}`, advice: `The handler is too slow. ${terms.slowHandler}.` },
-      'suspected poll': {
-        cause: `left after making no progress for ${interval}`,
-        advice: `Unless it unsubscribed, the handler is too slow. ${terms.slowHandler}.`,
-      },
-      session: {
-        cause: `sent no heartbeat within its session timeout (${seconds(timeoutMs)})`,
-        advice: `${isHandler ? 'The handler is probably too slow. ' : ''}${terms.missedHeartbeats}.`,
-      },
-    }[kind];
-    return found(client, {
-      code: 'slow-handler',
-      status: isHandler ? 'warning' : 'note',
-      groupId,
-      text: `${nameOf(client)} lost its partitions in group ${groupId}, because it ${cause}. Records that it had not committed are delivered again.`,
-      advice,
-    });
+    const isHandler = timeout.kind === 'poll' || (timeout.kind === 'session' && timeout.client.family === 'kafkajs');
+    return describe(groupId, timeout, isHandler);
   });
+
+function describe(groupId: string, { client, kind, timeoutMs }: Timeout, isHandler: boolean): Found {
+  const terms = termsOf(client);
+  const interval = `${terms.pollInterval} (${seconds(timeoutMs)})`;
+  const blame = isHandler ? 'The handler is probably too slow. ' : '';
+  const { cause, advice } = {
+    poll: { cause: `did not poll within ${interval}`, advice: `The handler is too slow. ${terms.slowHandler}.` },
+    'suspected poll': {
+      cause: `left after making no progress for ${interval}`,
+      advice: `Unless it unsubscribed, the handler is too slow. ${terms.slowHandler}.`,
+    },
+    session: {
+      cause: `sent no heartbeat within its session timeout (${seconds(timeoutMs)})`,
+      advice: `${blame}${terms.missedHeartbeats}.`,
+    },
+  }[kind];
+  const text = `${nameOf(client)} lost its partitions in group ${groupId}, because it ${cause}. Records that it had not committed are delivered again.`;
+  return found(client, { code: 'slow-handler', status: isHandler ? 'warning' : 'note', groupId, text, advice });
+}

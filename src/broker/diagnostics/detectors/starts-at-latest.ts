@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupPartition, GroupView, Read } from '../evidence.ts';
-import { isSameClient, nameOf, termsOf } from '../libraries.ts';
+import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';
 
 /** A consumer has started at the end of a topic that had records, and has received nothing since. */
@@ -22,15 +22,14 @@ function ofGroup(group: GroupView, { isFinal }: Evidence): Found[] {
     const client = (first?.owner ?? first?.start?.member)?.client;
     if (client === undefined) return [];
     const hasReceived = ofTopic.some(({ reads }) => reads.some(hasDelivered));
-    return found(client, {
-      code: 'starts-at-latest',
-      status: isFinal && !hasReceived ? 'warning' : 'note',
-      groupId,
-      topic,
-      text: `${nameOf(client)} has skipped the ${recordsIn(ofTopic)} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`,
-      advice: `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: ${shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`}`,
-    });
+    return describeGroup(client, groupId, topic, recordsIn(ofTopic), isFinal && !hasReceived ? 'warning' : 'note');
   });
+}
+
+function describeGroup(client: Sender, groupId: string, topic: string, records: string, status: Found['status']) {
+  const text = `${nameOf(client)} has skipped the ${records} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`;
+  const advice = `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: ${shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`}`;
+  return found(client, { code: 'starts-at-latest', status, groupId, topic, text, advice });
 }
 
 /** Always a note: a consumer that stores its own offsets and has caught up looks the same. */
@@ -38,10 +37,14 @@ function withoutGroup({ client, topic, logs }: Evidence['tailing'][number], { no
   const reads = logs.flatMap((log) => log.reads.findLast((read) => isSameClient(read.client, client)) ?? []);
   const isDeliberate = client.family === 'samsa' || /StreamThread|StateUpdater/.test(client.clientId);
   if (isDeliberate || reads.some(hasDelivered)) return [];
-  if (!reads.some(({ skipped, firstMs }) => skipped > 0 && nowMs - firstMs >= settleMs)) return [];
-  const text = `${nameOf(client)} has skipped the ${recordsIn(reads)} already in ${topic}, because it started at the latest offset, without a group. Nothing has arrived since.`;
+  const hasSkipped = reads.some(({ skipped, firstMs }) => skipped > 0 && nowMs - firstMs >= settleMs);
+  return hasSkipped ? [describeReader(client, topic, recordsIn(reads))] : [];
+}
+
+function describeReader(client: Sender, topic: string, records: string): Found {
+  const text = `${nameOf(client)} has skipped the ${records} already in ${topic}, because it started at the latest offset, without a group. Nothing has arrived since.`;
   const advice = `To read existing records, ${termsOf(client).earliest}, or seek to the beginning.`;
-  return [found(client, { code: 'starts-at-latest', status: 'note', topic, text, advice })];
+  return found(client, { code: 'starts-at-latest', status: 'note', topic, text, advice });
 }
 
 function hasDelivered({ firstDeliveryMs }: Read): boolean {

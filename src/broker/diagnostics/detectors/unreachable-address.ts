@@ -1,6 +1,6 @@
 import { RECENT_MS } from '../evidence.ts';
-import { nameOf } from '../libraries.ts';
-import { type Detector, found } from './detector.ts';
+import { nameOf, type Sender } from '../libraries.ts';
+import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_RETRIES = 3;
 
@@ -12,12 +12,14 @@ const MIN_RETRIES = 3;
 export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
   bootstraps.flatMap(({ client, advertised, coordinatorRequests, sinceMs, lastMs, requests, isConnected }) => {
     const isTrying = isConnected || requests >= MIN_RETRIES;
-    if (!isTrying || nowMs - sinceMs < 2 * settleMs || nowMs - lastMs > 6 * RECENT_MS) return [];
-    return found(client, {
-      code: 'unreachable-address',
-      status: coordinatorRequests >= MIN_RETRIES && advertised.length === 1 ? 'warning' : 'note',
-      text: `${nameOf(client)} at ${client.host} has fetched metadata, but has not connected to the advertised address ${advertised.join(' or ')}.`,
-      advice:
-        'Clients use the bootstrap address only for metadata. Set advertised.listeners to an address that this client can reach. To test it, run on its machine: samsa doctor HOST:PORT',
-    });
+    const isCurrent = nowMs - sinceMs >= 2 * settleMs && nowMs - lastMs <= 6 * RECENT_MS;
+    const isCertain = coordinatorRequests >= MIN_RETRIES && advertised.length === 1;
+    return isTrying && isCurrent ? describe(client, advertised, isCertain ? 'warning' : 'note') : [];
   });
+
+function describe(client: Sender, advertised: readonly string[], status: Found['status']): Found {
+  const text = `${nameOf(client)} at ${client.host} has fetched metadata, but has not connected to the advertised address ${advertised.join(' or ')}.`;
+  const advice =
+    'Clients use the bootstrap address only for metadata. Set advertised.listeners to an address that this client can reach. To test it, run on its machine: samsa doctor HOST:PORT';
+  return found(client, { code: 'unreachable-address', status, text, advice });
+}

@@ -22,19 +22,18 @@ function beyondTheEnd({ groupId, partitions }: GroupView): Found | undefined {
   const wrong = partitions.find(
     ({ committed, committedBefore, log }) => log && Math.min(committed ?? 0, committedBefore ?? 0) > log.logEndOffset,
   );
-  if (wrong === undefined) return undefined;
+  return wrong && describeBeyondTheEnd(groupId, wrong);
+}
+
+function describeBeyondTheEnd(groupId: string, wrong: GroupPartition): Found {
   const client = (wrong.owner ?? wrong.start?.member)?.client;
   const hint =
     client?.family === 'kafkajs' ? ': String(Number(message.offset) + 1), because the offset is a string' : '';
-  return found(client, {
-    code: 'wrong-commit',
-    // A group that has not run since the broker started may be obsolete.
-    status: client === undefined ? 'note' : 'warning',
-    groupId,
-    topic: wrong.topic,
-    text: `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`,
-    advice: `${RULE}${hint}. Then stop the group, and move it with: ${shellCommand`samsa group reset ${groupId} --topic ${`${wrong.topic}:${wrong.partition}`} --to OFFSET`}`,
-  });
+  // A group that has not run since the broker started may be obsolete.
+  const status = client === undefined ? 'note' : 'warning';
+  const text = `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`;
+  const advice = `${RULE}${hint}. Then stop the group, and move it with: ${shellCommand`samsa group reset ${groupId} --topic ${`${wrong.topic}:${wrong.partition}`} --to OFFSET`}`;
+  return found(client, { code: 'wrong-commit', status, groupId, topic: wrong.topic, text, advice });
 }
 
 /** A handler that is slow on the last record of each partition looks the same, so this is a note. */
@@ -53,16 +52,15 @@ function oneShort(group: GroupView, nowMs: number): Found | undefined {
   };
   const [first] = received;
   if (first === undefined || !hasSeenCommits(group) || !received.every(isShort)) return undefined;
+  return describeOneShort(groupId, first, received.length - 1);
+}
+
+function describeOneShort(groupId: string, first: GroupPartition, otherCount: number): Found {
   const { client } = first.owner!;
-  const others = received.length > 1 ? ` The same goes for ${count(received.length - 1, 'other partition')}.` : '';
-  return found(client, {
-    code: 'wrong-commit',
-    status: 'note',
-    groupId,
-    topic: first.topic,
-    text: `${nameOf(client)} in group ${groupId} has read all of ${partitionName(first)}, but has committed ${first.committed} instead of ${first.committed! + 1}.${others} After a restart, it will receive the last record again.`,
-    advice: `Unless the handler is still working on that record, it commits one too few. ${RULE}.`,
-  });
+  const others = otherCount > 0 ? ` The same goes for ${count(otherCount, 'other partition')}.` : '';
+  const text = `${nameOf(client)} in group ${groupId} has read all of ${partitionName(first)}, but has committed ${first.committed} instead of ${first.committed! + 1}.${others} After a restart, it will receive the last record again.`;
+  const advice = `Unless the handler is still working on that record, it commits one too few. ${RULE}.`;
+  return found(client, { code: 'wrong-commit', status: 'note', groupId, topic: first.topic, text, advice });
 }
 
 function lastOfferMs(partition: GroupPartition): number | undefined {

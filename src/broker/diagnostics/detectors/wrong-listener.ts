@@ -1,5 +1,5 @@
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, found, incidentsOf } from './detector.ts';
+import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
 
 const MISMATCHES = {
   'needs TLS': { did: 'without TLS', because: 'requires it', fix: null },
@@ -9,17 +9,15 @@ const MISMATCHES = {
 } as const;
 
 /** A client's security protocol is not the listener's. A TLS mismatch ends before the client has identified itself. */
-export const wrongListener: Detector = (evidence) =>
-  incidentsOf(evidence, 'listener').map(({ client, listener, mismatch }) => {
-    const { did, because, fix } = MISMATCHES[mismatch];
-    const isKnown = fix !== null;
-    const change = isKnown
-      ? `use ${termsOf(client)[fix]}`
-      : `turn TLS ${mismatch === 'needs TLS' ? 'on' : 'off'} in the client`;
-    return found(isKnown ? client : undefined, {
-      code: 'wrong-listener',
-      status: 'warning',
-      text: `${isKnown ? nameOf(client) : 'A client'} at ${client.host} connected ${did} to the listener ${listener}, which ${because}.`,
-      advice: `Connect to another listener's port, or ${change}.`,
-    });
-  });
+export const wrongListener: Detector = (evidence) => incidentsOf(evidence, 'listener').map(describe);
+
+function describe({ client, listener, mismatch }: IncidentOf<'listener'>): Found {
+  const { did, because, fix } = MISMATCHES[mismatch];
+  const isKnown = fix !== null;
+  const tls = mismatch === 'needs TLS' ? 'on' : 'off';
+  const change = isKnown ? `use ${termsOf(client)[fix]}` : `turn TLS ${tls} in the client`;
+  const who = isKnown ? nameOf(client) : 'A client';
+  const text = `${who} at ${client.host} connected ${did} to the listener ${listener}, which ${because}.`;
+  const advice = `Connect to another listener's port, or ${change}.`;
+  return found(isKnown ? client : undefined, { code: 'wrong-listener', status: 'warning', text, advice });
+}
