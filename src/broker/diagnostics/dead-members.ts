@@ -33,7 +33,7 @@ export class DeadMembers {
     this.#logger = logger;
   }
 
-  /** Call this when a request names a member. Its response may take a whole rebalance, so it cannot be waited for. */
+  /** Call this as soon as a request with a member ID arrives, because its response may take a whole rebalance. */
   named(groupId: string, memberId: string, connection: Connection): void {
     const member = this.#collectors.members.group(groupId)?.members.get(memberId);
     if (member?.end === 'disconnected') this.#returned.set(member, connection);
@@ -54,7 +54,7 @@ export class DeadMembers {
       this.#timers.delete(timer);
       const joinedMs = this.#joinedMs.get(member.group) ?? Number.NEGATIVE_INFINITY;
       const isRecent = (atMs: number): boolean => clock.monotonic() - atMs < WAITING_MS;
-      // Its own join does not count. Some reloaders start the successor first, which has then already joined.
+      // Look for a recent join by another member. Some hot reloaders start the new process before they stop the old one.
       const hasSuccessor =
         (joinedMs > member.progressMs && isRecent(joinedMs)) ||
         [...member.group.members.values()].some(
@@ -94,7 +94,7 @@ export class DeadMembers {
    * fetch connection at the same moment, and its successor joins a group before it fetches.
    */
   #mayBeAlive({ started, client, endedMs }: Member, nowMs: number): boolean {
-    // Only the leaders see its fetches.
+    // This broker cannot see fetches from other leaders, so it must assume that such a member is alive.
     const isLedElsewhere = ({ topic, partition }: TopicPartition): boolean => {
       const leader = this.#ports.image().topicsByName.get(topic)?.partitions.get(partition)?.leader;
       return leader !== undefined && leader !== this.#ports.config.nodeId;
@@ -109,7 +109,7 @@ export class DeadMembers {
       .filter((read) => isSameClient(read.client, client));
     const isSimultaneous = (closedMs: number | null) => closedMs !== null && Math.abs(closedMs - endedMs!) < GRACE_MS;
     if (reads.length === 0) {
-      // A standby fetches nothing, so any other connection counts.
+      // A member without partitions sends no fetches, so any other open connection of its client shows that it is alive.
       const { links = [], closedMs = [] } = this.#collectors.clients.all(nowMs).find((c) => c.sender === client) ?? {};
       return [...links].some(({ openedMs }) => openedMs <= endedMs!) && closedMs.filter(isSimultaneous).length < 2;
     }

@@ -53,7 +53,7 @@ const LOGGER = 'samsa.findings';
 const EXAMINE_MS = 2000;
 /** Some findings need this long to appear after a client's last request. */
 const ACTIVE_MS = 40_000;
-/** How old a result may be, so that clients cannot keep the broker examining. */
+/** Findings are cached for this long, so that polling clients cannot keep the detectors running. */
 const QUERY_AGE_MS = 1000;
 const METRICS_AGE_MS = 15_000;
 /** Envelopes come from brokers, and reading the diagnostics must not change them. */
@@ -182,7 +182,7 @@ export class Diagnostics implements RequestObserver {
     if (this.#isWatching) this.#watch(this.#ports.clock.monotonic());
   }
 
-  /** An idle broker runs no timer. */
+  /** Starts periodic detection on client activity, so that an idle broker runs no timer. */
   #watch(nowMs: number): void {
     this.#activeMs = nowMs;
     if (this.#timer === undefined) this.#schedule();

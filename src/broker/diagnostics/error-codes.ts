@@ -8,7 +8,7 @@ import type { Terms } from './libraries.ts';
 /** An error from one of these APIs is the result that the client asked for, such as that a group does not exist. */
 const QUERY_APIS = /Describe|^List(?!Offsets)|Telemetry/;
 
-/** Steps of the protocol, which a healthy client can receive for as long as it runs. */
+/** These errors are normal steps of the protocol, which a healthy client can receive at any time. */
 const ROUTINE: ReadonlySet<ErrorName> = new Set([
   ...['MEMBER_ID_REQUIRED', 'REBALANCE_IN_PROGRESS', 'CONCURRENT_TRANSACTIONS', 'UNSTABLE_OFFSET_COMMIT'],
   ...['FETCH_SESSION_ID_NOT_FOUND', 'INVALID_FETCH_SESSION_EPOCH', 'SHARE_SESSION_NOT_FOUND'],

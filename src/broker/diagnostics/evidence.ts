@@ -23,9 +23,9 @@ export interface Read {
   firstDeliveryMs: number | null;
   /** When its connection last completed a fetch. An incremental fetch does not name every partition. */
   fetchedMs: number;
-  /** How far the partition was readable at some recent responses with records, oldest first. */
+  /** The high watermark (or last stable offset) in some recent Fetch responses that had records, oldest first. */
   readonly offers: { endOffset: number; atMs: number }[];
-  /** The offset that the client last went back to, how often it did, when, and how long after the time before. */
+  /** The latest offset that the client fetched repeatedly: how often, when, and the interval between the last two fetches. */
   rewind: {
     readonly offset: number;
     readonly count: number;
@@ -82,7 +82,7 @@ export interface Membership {
   lastRequestMs: number;
   /** Whether it has committed a new offset. */
   hasCommitted: boolean;
-  /** Also true if its join was not seen. */
+  /** Whether it has a `group.instance.id`. This is assumed if the broker did not see it join. */
   isStatic: boolean;
   endedMs: number | null;
   /** `replaced`: the same connection joined again with a new member ID. */
@@ -97,16 +97,16 @@ export interface Start {
   /** The offset of the latest OffsetCommit request since then, or else `offset`. */
   committed: number;
   readonly atMs: number;
-  /** Earlier starts at the same offset that followed a rebalance. */
+  /** How often the group has started at this offset again because of a rebalance. */
   readonly rejoins: number;
-  /** Earlier starts at the same offset whose member then exited. */
+  /** How often the group has started at this offset again because a member exited. */
   readonly restarts: number;
 }
 
 /** A member that lost its partitions because it was busy for too long. */
 export interface Timeout {
   readonly client: Sender;
-  /** `suspected poll`: it left on time for a poll timeout and came back, as it would after `unsubscribe()`. */
+  /** `suspected poll`: it left one poll interval after its last progress and rejoined, which `unsubscribe()` can also cause. */
   readonly kind: 'poll' | 'suspected poll' | 'session';
   readonly timeoutMs: number;
   readonly atMs: number;
@@ -144,9 +144,9 @@ export interface GroupView {
 }
 
 export interface GroupPartition extends TopicPartition {
-  /** Read after `log`. */
+  /** The committed offset, read after `log`, so that it is safe to compare with the log start offset. */
   readonly committed: number | null;
-  /** Read before `log`. */
+  /** The committed offset, read before `log`, so that it is safe to compare with the log end offset. */
   readonly committedBefore: number | null;
   readonly owner: MemberView | undefined;
   readonly start: Start | undefined;
@@ -247,7 +247,7 @@ export interface Evidence {
   readonly brokerCount: number;
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupView[];
-  /** The partitions that this broker leads and that have an open transaction, or a reader that deletion has overtaken. */
+  /** The partitions that this broker leads and that have an open transaction, or a reader behind the log start offset. */
   readonly troubled: readonly PartitionView[];
   /** The clients outside any group that began a topic at its end, with the partitions of that topic. */
   readonly tailing: readonly (TopicReader & { readonly logs: readonly PartitionView[] })[];

@@ -20,10 +20,10 @@ const PEER_TIMEOUT_MS = 1000;
 /** Limits on the work of one examination. Whatever exceeds them is not examined. */
 const MAX_GROUPS = 1000;
 const MAX_PARTITIONS = 20_000;
-/** Of subscribed topics and assigned partitions, which members can invent: how many are examined, and how many read. */
+/** Members can list any number of topics and partitions. These limit how many are examined, and how many decoded. */
 const MAX_ENTRIES = 2 * MAX_PARTITIONS;
 const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
-/** Of reads, counted once for each group that has their partition. */
+/** Limits the `Read` entries to examine. An entry counts once for each group that consumes its partition. */
 const MAX_READS = 100_000;
 const MAX_TROUBLED = 100;
 const MAX_TYPO_SEARCHES = 20;

@@ -60,7 +60,7 @@ export function fetchesInBackground({ family }: Sender): boolean {
   return family === 'librdkafka' || family === 'sarama' || family === 'kafka-go';
 }
 
-/** The words for a library that Samsa does not know. */
+/** Generic terms, for a library that Samsa does not recognize. */
 const NEUTRAL = {
   earliest: 'configure the consumer to start from the earliest offset',
   groupId: 'group ID',
@@ -207,7 +207,7 @@ export function isSameClient(a: Pick<Sender, 'clientId' | 'host'>, b: Pick<Sende
   return a.clientId === b.clientId && a.host === b.host;
 }
 
-/** Equal for the instances of one application, whose generated client IDs differ in a counter: `producer-17`. */
+/** Identifies an application across its instances, by dropping the counter from a client ID such as `producer-17`. */
 export function applicationOf({ clientId, host }: Sender): string {
   return `${host} ${clientId.replace(/-\d+$/, '')}`;
 }

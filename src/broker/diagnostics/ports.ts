@@ -10,7 +10,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 
-/** What diagnostics use of the broker. Only `groups.leave` changes anything. */
+/** The parts of the broker that diagnostics depend on. All are read-only, except for `groups.leave`. */
 export interface DiagnosticsPorts {
   readonly config: BrokerConfig;
   /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */

@@ -1,6 +1,6 @@
 /** Bounds the time of one search. */
 const MAX_COMPARED_CHARS = 2_000_000;
-/** In a shorter name, one letter often makes another word. */
+/** Shorter words are never treated as typos, because changing one letter often makes another valid word. */
 const MIN_LENGTH = 4;
 
 /**

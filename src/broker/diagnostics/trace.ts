@@ -8,7 +8,7 @@ import type { ObservedRequest } from '../dispatch/observation.ts';
 
 const MAX_REQUESTS = 10_000;
 const MAX_BYTES = 8 * 1024 * 1024;
-/** Per request. A longer one keeps only the beginning of its summary. */
+/** Limits the JSON of one traced request. A larger request keeps only the beginning of its summary. */
 const MAX_REQUEST_CHARS = 64 * 1024;
 const MAX_BODY_VALUES = 1000;
 
@@ -112,7 +112,7 @@ export function matches(request: RequestSummary, { clientId, topic, groupId, api
 }
 
 function isIdle({ api, client, error, partitions }: RequestSummary): boolean {
-  // Whoever reads the trace would otherwise see little else. The console's lookups also fail routinely.
+  // Samsa's own tools poll with these requests, which would flood the trace. The console's also fail routinely.
   if (LOOKUPS.test(api))
     return client.connectionId.startsWith('local-') || (client.softwareName === 'samsa' && error === null);
   if (error !== null) return false;
@@ -178,7 +178,7 @@ export class TraceLog {
   read(filter: TraceFilter, limit = MAX_REQUESTS): TracePage {
     const { after = 0 } = filter;
     const before = this.#last - this.#starts.length;
-    // A higher number than any was issued before the broker restarted.
+    // A sequence number that has not been issued yet dates from before a broker restart, so read from the beginning.
     const from = after > this.#last ? before : Math.max(after, before);
     const next = Math.min(this.#last, from + limit);
     const requests: TracedRequest[] = [];

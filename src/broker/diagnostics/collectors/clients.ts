@@ -12,12 +12,12 @@ import { libraryOf, type Sender } from '../libraries.ts';
 import { MAX_NAME_CHARS, recent, shortened } from './recent.ts';
 
 const MAX_DEPARTED = 500;
-/** Per client and list. */
+/** Limits each of a client's lists of topics and groups. */
 const MAX_NAMES = 50;
 const MAX_ERRORS = 5;
 const ERROR_MS = 5 * 60_000;
 const RATE_WINDOW_MS = 10_000;
-/** If a client's timed requests are less than `BUSY_MS` apart, some requests after each are counted without a time. */
+/** Reading the clock is costly, so if requests are less than `BUSY_MS` apart, only some of them get a timestamp. */
 const BUSY_MS = 100;
 const UNTIMED_REQUESTS = 32;
 
@@ -101,7 +101,7 @@ export interface Link {
   readonly client: Client;
   readonly connection: Connection;
   readonly openedMs: number;
-  /** As the latest request had them. If either changes, the connection gets a new link. */
+  /** The client ID and principal of the latest request. If either changes, the connection gets a new link. */
   readonly clientId: string;
   readonly principal: Principal;
   /** The group whose coordinator was last looked up on this connection. */

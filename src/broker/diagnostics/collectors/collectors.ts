@@ -77,7 +77,7 @@ export class Collectors {
     client.requested(nowMs);
     const isFirst = link.requests++ === 0;
     if (isFirst) this.#connected(observed, link);
-    // In-process clients, such as the HTTP API, get their errors directly and are listed only.
+    // In-process clients, such as the HTTP API, report their own errors, so they are listed but get no findings.
     if (link.isLocal) {
       if (isFirst || observed.is(PRODUCE)) this.#list(observed, link);
     } else if (observed.is(PRODUCE)) {
@@ -92,7 +92,7 @@ export class Collectors {
       client.failed('Metadata', error, this.#ports.clock.now());
       this.failures.completed(observed, client.sender, nowMs);
     } else if (observed.is(SHARE_FETCH) || observed.is(SHARE_ACKNOWLEDGE)) {
-      // These are as frequent as fetches, and only the first of a session names all topics.
+      // Share requests are frequent, so only failures and the first of a session, which names all topics, are summarized.
       if (observed.request.shareSessionEpoch !== 0 && !hasShareError(observed.response)) return;
       this.#list(observed, link);
       this.#summarize(observed, link, nowMs);
@@ -177,7 +177,7 @@ export class Collectors {
     for (const each of [this.clients, this.members, this.lookups, this.reads, this.writes, this.samples]) each.reset();
     this.failures.reset();
     this.incidents.clear();
-    // Clients that stay connected have already shown that they can.
+    // Clients that stay connected across the reset have already reached the advertised address.
     for (const client of this.clients.all(0)) this.lookups.worked(client);
   }
 }

@@ -30,7 +30,7 @@ interface Attempt {
 }
 
 export class LookupCollector {
-  /** Null once the client has shown that it can connect. */
+  /** Each client's attempt to bootstrap. Null once the client has reached an advertised address. */
   #attempts = new WeakMap<Client, Attempt | null>();
   readonly #missing = recent<string, Omit<MissingTopic, 'client' | 'consumes'> & { readonly asker: Client }>(
     MAX_MISSING,

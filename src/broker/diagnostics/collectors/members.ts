@@ -23,7 +23,7 @@ import { MAX_NAME_CHARS, recent } from './recent.ts';
 
 const MAX_GROUPS = 1000;
 const MAX_STARTS = 20_000;
-/** Per group. */
+/** These limit the former members and the recently assigned partitions that are remembered per group. */
 const MAX_ENDED = 16;
 const MAX_STARTED = 64;
 const MAX_GROUPS_PER_LINK = 16;
@@ -48,7 +48,7 @@ export interface Member extends Membership {
   pollIntervalMs: number | null;
   /** The time between its last two requests. */
   silenceMs: number;
-  /** Set when it leaves one poll interval after its last progress. If it carries on, its poll timer may have made it leave. */
+  /** Whether it left one poll interval after its last progress. If the client keeps running, that suggests a poll timeout. */
   isPollSuspect: boolean;
   /** Some of the partitions that it was last assigned. */
   started: readonly TopicPartition[];
@@ -61,7 +61,7 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] };
 export interface TrackedGroup extends Writable<Omit<GroupHistory, 'memberships'>> {
   readonly groupId: string;
   readonly members: Map<string, Member>;
-  /** The partitions of the latest start. A group whose only member keeps crashing has no assignment. */
+  /** The partitions of the latest OffsetFetch. They stand in for the assignment if the only member keeps crashing. */
   started: readonly TopicPartition[];
   commits: { readonly startMs: number; all: number; single: number };
 }
@@ -127,7 +127,7 @@ export class MemberCollector {
     }
   }
 
-  /** Returns the members that the connection leaves behind. */
+  /** Returns the members that were using this connection and have not left their groups. */
   closed(link: Link, nowMs: number): Member[] {
     const members = [...(this.#ofLink.get(link)?.values() ?? [])].filter((member) => member.link === link);
     for (const member of members) {

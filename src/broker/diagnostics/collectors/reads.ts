@@ -20,11 +20,11 @@ const MAX_READS_PER_CLIENT = 2000;
 /** The reads of closed connections show a consumer that keeps restarting. */
 const MAX_CLOSED = 200;
 const CLOSED_MS = 10 * 60_000;
-/** Every other offer is at least this much later, so the oldest of a full list is older than any detector waits. */
+/** Entries of `Read.offers` are merged within this interval, so that a full list covers the longest wait of any detector. */
 const OFFER_SPACING_MS = 15_000;
 const MAX_OFFERS = 8;
 
-/** By topic ID and partition. */
+/** The reads of one connection, keyed by topic ID and partition. */
 type Reads = Map<string, Map<number, Read>>;
 
 export class ReadCollector {
@@ -69,7 +69,7 @@ export class ReadCollector {
         else if (!records?.length) continue;
         const read = reads?.get(partitionIndex);
         if (read === undefined) continue;
-        // Only some brokers of a cluster can recognize kafkajs.
+        // Include unidentified clients, because in a cluster only some brokers see the requests that reveal kafkajs.
         if (records && (read.client.library ?? 'kafkajs') === 'kafkajs') read.compressed ??= firstCompressed(records);
         if (!errorCode) delivered(read, (isReadCommitted ? lastStableOffset : highWatermark) ?? 0, nowMs);
         else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#outOfRange(read, topic!, partitionIndex, nowMs);
@@ -207,7 +207,7 @@ function firstCompressed(records: Buffer | readonly MessagePart[]): Read['compre
       for (const { compression: codec, baseOffset: offset } of Buffer.isBuffer(part) ? batches(part) : [])
         if (codec !== 'none' && codec !== 'gzip') return { codec, offset };
   } catch {
-    // The scrub reports corrupt batches.
+    // Ignore a corrupt batch here; the background check of the logs reports it.
   }
   return null;
 }

@@ -6,16 +6,16 @@ import type { Evidence } from '../evidence.ts';
 import type { DiagnosticsPorts } from '../ports.ts';
 import { MAX_NAME_CHARS } from './recent.ts';
 
-/** A larger registry is not checked. */
+/** Schema IDs are not checked if the registry has more versions than this. */
 const MAX_VERSIONS = 20_000;
-/** Per call. A longer topic is read over several calls. */
+/** Limits the fetches per call of `read`. A longer topic is read over several calls. */
 const MAX_FETCHES = 20;
 
 export class SchemaCollector {
   readonly #ports: Pick<DiagnosticsPorts, 'image' | 'config' | 'localClient'>;
   #topicId: string | undefined;
   #offset = 0;
-  /** By subject and version. A version is deleted if its offset is below that of its subject's last deletion. */
+  /** Schema versions, keyed by subject and version. One is deleted if its offset precedes its subject's last deletion. */
   #versions = new Map<string, { readonly subject: string; readonly id: number; readonly liveOffset: number }>();
   #deletions = new Map<string, number>();
 

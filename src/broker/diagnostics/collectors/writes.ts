@@ -64,7 +64,7 @@ export class WriteCollector {
   readonly #producers = new WeakMap<Link, Producer>();
   /** By transactional ID: the latest connection to initialize it, and whether its predecessor was still connected. */
   readonly #owners = recent<string, { readonly producer: Producer; readonly tookOver: boolean }>(MAX_TRANSACTIONAL_IDS);
-  /** By producer ID. */
+  /** The transactional producers, keyed by producer ID. */
   readonly #writers = recent<number, { readonly producer: Producer; readonly transactionalId: string }>(
     MAX_TRANSACTIONAL_IDS,
   );
@@ -186,7 +186,7 @@ export class WriteCollector {
     if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return false;
     const owner = this.#owners.peek(transactionalId);
     const by = owner?.tookOver && owner.producer !== this.#producerOf(link) ? owner.producer.client : null;
-    // A commit that arrives just after the successor has aborted the transaction looks like a wrong retry.
+    // A fenced producer gets INVALID_TXN_STATE if it commits just after its successor has aborted the transaction.
     if (!FENCED.has(error) && !(error === 'INVALID_TXN_STATE' && by !== null)) return false;
     this.#incidents.add(transactionalId, { kind: 'fenced', client: link.client.sender, transactionalId, by, atMs });
     return true;

@@ -2,12 +2,12 @@ import { nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_PER_SECOND = 40;
-/** On a slow link, commits keep the rate low, and the group falls behind instead. */
+/** On a slow link, the commits themselves limit the rate, so a group that is falling behind has a lower threshold. */
 const MIN_PER_SECOND_IF_BEHIND = 5;
 const BEHIND_SECONDS = 60;
 const CURRENT_MS = 30_000;
 
-/** A group commits after each record, at a rate where that limits its throughput. It does minimize duplicates. */
+/** A group commits after each record, often enough to limit its throughput. It may want that, to minimize duplicates. */
 export const commitPerRecord: Detector = ({ groups, nowMs }) =>
   groups.flatMap(({ groupId, partitions, history: { singleCommits } }) => {
     if (singleCommits === null) return [];

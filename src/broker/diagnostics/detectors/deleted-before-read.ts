@@ -25,7 +25,7 @@ function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Re
     return describe(partition, committed, log.logStartOffset, { kind: 'pending', groupId });
   }
   const { offset: from, logStartOffset: to } = skip;
-  // The connection that did receive them was an earlier member's, or another application's with the same client ID.
+  // Another connection may have fetched the records: an earlier member's, or another application's with this client ID.
   const wereReceived = reads.some(
     ({ outOfRange, firstOffset, furthestOffset }) => outOfRange === null && firstOffset <= from && furthestOffset >= to,
   );

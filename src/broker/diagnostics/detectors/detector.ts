@@ -26,7 +26,7 @@ type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' 
 /** The clocks of two brokers are compared through a request, so their times can differ by this much. */
 export const SKEW_MS = 1000;
 
-/** More than twice the default `auto.commit.interval.ms`, and more than any library's default wait of a fetch. */
+/** After this long, a commit or fetch is overdue: it exceeds two default auto-commit intervals and any default fetch wait. */
 export const UNCOMMITTED_MS = 12_000;
 
 export function found(
@@ -97,7 +97,7 @@ export function showAndSkip(groupId: string, { topic, partition }: TopicPartitio
   return `See the record with: ${showRecord({ topic, partition }, offset)}. If it is the cause, stop the group and skip it with: ${skip}`;
 }
 
-/** The most topics that a finding is shown on, apart from those that its text names. A member can invent any number. */
+/** Limits the topics that a finding is linked to, because a member can subscribe to any number of names. */
 export const MAX_TOPICS = 20;
 
 /** Lists a few names. */

@@ -3,14 +3,14 @@ import { type Evidence, type GroupPartition, RECENT_MS, type Read, type Start } 
 import { nameOf } from '../libraries.ts';
 import { type Detector, type Found, found, showAndSkip, withMemberReads } from './detector.ts';
 
-/** Applications commonly retry a record three times. */
+/** Applications commonly retry a record three times on purpose, so only further retries are suspicious. */
 const MIN_RETRIES = 4;
 /** A test rarely lasts the nine seconds that kafkajs takes to reach `MIN_RETRIES`. */
 const MIN_FINAL_RETRIES = 2;
 const MIN_RESTARTS = 3;
-/** More runs per minute than a developer's hot reloads cause. */
+/** This many restarts per minute are a crash loop; a developer's hot reloads cause fewer. */
 const CRASH_LOOP_RUNS = 10;
-/** The consumer of such a topic seeks back to a record until it is due. */
+/** Consumers of retry topics deliberately seek back to a record until its delay has passed. */
 const RETRY_TOPIC = /(retry|retries|delay|delayed|backoff)(?![a-z])/i;
 
 /**

@@ -4,7 +4,7 @@ import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_REBALANCES = 4;
-/** Instances live longer than this between rolling restarts. */
+/** A membership shorter than this is suspicious. Instances live longer, even between rolling restarts. */
 const SHORT_LIFE_MS = 20_000;
 const WINDOW_MS = 120_000;
 
@@ -30,7 +30,7 @@ function describeVisits(groupId: string, client: Sender, times: number): Found {
   return found(client, { code: 'rebalance-loop', status: 'warning', groupId, text, advice });
 }
 
-/** The short memberships of one application, if another member has sat through them, as none does in a rolling restart. */
+/** Finds one application's short memberships. Another member must have stayed throughout, which rules out a rolling restart. */
 function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {
   const stayedSinceMs = memberships.reduce(
     (min, { end, joinedMs }) => (end === null ? Math.min(min, joinedMs) : min),

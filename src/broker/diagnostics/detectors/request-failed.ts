@@ -4,7 +4,7 @@ import { nameOf, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found } from './detector.ts';
 
 const MIN_REPEATS = 3;
-/** Longer than a leader election or a coordinator failover takes. */
+/** A transient error is reported after this long, which exceeds a leader election or a coordinator failover. */
 const TRANSIENT_MS = 15_000;
 
 /**

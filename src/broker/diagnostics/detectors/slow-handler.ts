@@ -8,7 +8,7 @@ import { type Detector, type Found, found, seconds } from './detector.ts';
  */
 export const slowHandler: Detector = ({ groups, nowMs }) =>
   groups.flatMap(({ groupId, history: { timeout } }) => {
-    // If the handler stays slow, it takes another timeout until it happens again.
+    // Keep the finding for one more timeout, because a handler that stays slow needs that long to time out again.
     if (timeout === null || nowMs - timeout.atMs > timeout.timeoutMs + RECENT_MS) return [];
     const isHandler = timeout.kind === 'poll' || (timeout.kind === 'session' && timeout.client.family === 'kafkajs');
     return describe(groupId, timeout, isHandler);

@@ -5,9 +5,8 @@ import { type Detector, type Found, found } from './detector.ts';
 const MIN_RETRIES = 3;
 
 /**
- * A client has looked up where to connect, and has not arrived. A consumer always contacts its coordinator, so that is
- * a warning. A producer may have nothing to send. With several brokers, the coordinator may be restarting, and forgets
- * who had connected.
+ * A client has fetched metadata, but has not connected to an advertised address. It is a warning only for a consumer of a
+ * single broker: a producer may have nothing to send, and in a cluster, a restarted coordinator forgets its clients.
  */
 export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
   bootstraps.flatMap(({ client, advertised, coordinatorRequests, sinceMs, lastMs, requests, isConnected }) => {

@@ -8,7 +8,7 @@ const MISMATCHES = {
   'has no SASL': { did: 'with SASL', because: 'does not use it', fix: 'withoutSasl' },
 } as const;
 
-/** A client's security protocol is not the listener's. A TLS mismatch ends before the client has identified itself. */
+/** A client uses the wrong security protocol. After a TLS mismatch, its client ID is unknown. */
 export const wrongListener: Detector = (evidence) => incidentsOf(evidence, 'listener').map(describe);
 
 function describe({ client, listener, mismatch }: IncidentOf<'listener'>): Found {
