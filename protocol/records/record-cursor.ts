@@ -173,6 +173,19 @@ export class RecordCursor {
     return found;
   }
 
+  /** @internal Whether the current record's key or value starts with one of these bytes. */
+  hasDataStartingWith(firstBytes: readonly number[]): boolean {
+    const bytes = this.#bytes;
+    for (let at = skipVarint(bytes, this.offsetDeltaAt); at < this.#headersAt; ) {
+      const field = uvarint(bytes, at);
+      const size = isNegative(field) ? 0 : field >>> 1;
+      at = skipVarint(bytes, at);
+      if (size > 0 && firstBytes.includes(bytes[at]!)) return true;
+      at += size;
+    }
+    return false;
+  }
+
   /** Whether the current record has any headers. */
   get hasHeaders(): boolean {
     return this.#bytes[this.#headersAt] !== 0;

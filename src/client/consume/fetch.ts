@@ -75,6 +75,8 @@ export interface FetchedPartition extends TopicPartition {
   readonly messages: readonly ConsumedMessage[];
   /** The number of messages skipped by `FetchOptions.wants`. */
   readonly leftOut: number;
+  /** Set if whole batches were skipped: the base offset of the first one, which can be below `fetchOffset`. */
+  readonly skippedFrom?: number;
   /** The total size of the batches. */
   readonly bytes: number;
   readonly fetchOffset: number;
@@ -226,6 +228,14 @@ async function withMessages(
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
   const isCommitted = isolation === 'read_committed';
+  const endOffset = isCommitted ? response.lastStableOffset : response.highWatermark;
+  // Batches that need no decompression are filtered as a whole, so that a large one is not fetched again for each excerpt.
+  const stored = response.records;
+  const skippedFrom = wants !== undefined && stored.length <= 2 * maxBytes ? uncompressedFrom(stored) : undefined;
+  if (skippedFrom !== undefined && !(await wants?.(stored))) {
+    const { nextOffset, leftOut } = passOver(stored, position.offset);
+    return { ...withoutMessages(position, null), nextOffset, leftOut, skippedFrom, bytes: stored.length, endOffset };
+  }
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
@@ -254,8 +264,14 @@ async function withMessages(
       value,
       headers,
     })),
-    endOffset: isCommitted ? response.lastStableOffset : response.highWatermark,
+    endOffset,
   };
+}
+
+/** Returns the first base offset, if all batches are uncompressed and in message format v2. */
+function uncompressedFrom(bytes: Buffer): number | undefined {
+  const all = [...batches(bytes)];
+  return all.every(({ magic, compression }) => magic >= 2 && compression === 'none') ? all[0]?.baseOffset : undefined;
 }
 
 /**
@@ -290,12 +306,12 @@ function passOver(bytes: Buffer, fetchOffset: number) {
   let [nextOffset, leftOut] = [fetchOffset, 0];
   for (const batch of batches(bytes)) {
     nextOffset = Math.max(nextOffset, batch.nextOffset);
-    if (!batch.isControl) leftOut += batch.count;
+    if (!batch.isControl) leftOut += Math.min(batch.count, nextOffset - fetchOffset);
   }
   return { records: [], nextOffset, leftOut };
 }
 
-function withoutMessages({ topic, partition, offset }: Position, error: KafkaError): FetchedPartition {
+function withoutMessages({ topic, partition, offset }: Position, error: KafkaError | null): FetchedPartition {
   return {
     topic,
     partition,

@@ -23,6 +23,8 @@ export interface UsedSchema {
 export interface DecodedMessage extends ConsumedMessage {
   readonly keySchema?: UsedSchema;
   readonly valueSchema?: UsedSchema;
+  /** The message before decoding. If it is set, a search returns it in place of the decoded message that matched. */
+  readonly stored?: ConsumedMessage;
 }
 
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;

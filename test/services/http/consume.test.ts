@@ -1,6 +1,8 @@
 /** Advanced `/consume` features: newest-first order, time ranges and search. */
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { filterOf } from '../../../src/services/http/search/filter.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
 
@@ -200,3 +202,74 @@ test.each([
   const { body } = await call('GET', `/consume?topic=t&${query}`);
   expect(body).toMatchObject({ status: 400, error: 'INVALID_REQUEST' });
 });
+
+test('a search finds the same messages as a plain scan, in both orders', async () => {
+  const http = await startHttp();
+  // The Kelvin sign and the dotted capital I become ASCII letters in lowercase.
+  const words = fc.constantFrom(
+    ...'ORD-12 ord-123 a/b a"b a\\b a\nb <k> \u212a k İ i Kraków 茶 🍵 1e2 100 null'.split(' '),
+  );
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const json = fc.oneof(
+    words.map((word) => JSON.stringify(word).replace('/', '\\/')),
+    words.map((word) => `"${word.replace(/[^a-z\d]/gi, escaped)}"`),
+    words.map((word) => `"${word.replace(/./gs, escaped)}"`),
+    fc.constantFrom('1e2', '100', 'null'),
+  );
+  const record = fc.record({
+    key: fc.option(words, { freq: 2 }),
+    value: fc.oneof(
+      fc.option(words),
+      json.map((id) => `{"order":{"id":${id}}}`),
+    ),
+    headers: fc.record({ h: fc.option(words, { freq: 2 }) }),
+  });
+  const term = fc
+    .tuple(fc.constantFrom('', '', '-', 'order.id:', 'order.id:', 'key:', 'h:'), words)
+    .map(([prefix, word]) => `${prefix}"${word.replace(/["\\]/g, '\\$&')}"`);
+  const searches = fc.array(fc.array(term, { minLength: 1, maxLength: 2 }), { minLength: 8 });
+  let topics = 0;
+  const property = fc.asyncProperty(
+    fc.array(fc.array(record, { minLength: 1 }), { minLength: 1 }),
+    searches,
+    async (batches, all) => {
+      const topic = `scan-${topics++}`;
+      await http.call('POST', '/topics', { name: topic, partitions: 1 });
+      for (const records of batches) await http.call('POST', '/produce', { topic, records });
+      for (const search of all.map((terms) => terms.join(' '))) {
+        const matches = filterOf(search);
+        const expected = batches
+          .flat()
+          .flatMap(({ key, value, headers }, at) => (matches([key, value, 'h', headers.h]) ? at : []));
+        for (const order of ['oldest', 'newest']) {
+          const found: number[] = [];
+          for (let page = { more: true, next: {}, messages: [] }; page.more; ) {
+            const query = new URLSearchParams({ topic, search, order, max: '7', decode: 'true', ...page.next });
+            page = (await http.call('GET', `/consume?${query}`)).body;
+            found.push(...page.messages.map(({ offset }: Shown) => offset));
+          }
+          expect(order === 'newest' ? found.toReversed() : found, search).toEqual(expected);
+        }
+      }
+    },
+  );
+  await fc.assert(property, { numRuns: 25, endOnFailure: true });
+});
+
+test.each(['oldest', 'newest'])(
+  'a search of large batches, %s first, misses nothing next to those it skips',
+  async (order) => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    for (const wantedAt of [6999, -1, 0, -1, -1, 3500, -1]) {
+      await produce(
+        http,
+        Array.from({ length: 7000 }, (_, at) => ({ value: at === wantedAt ? 'wanted' : 'other' })),
+      );
+    }
+    const { body } = await http.call('GET', `/consume?topic=t&search=wanted&order=${order}`);
+    const offsets = body.messages.map(({ offset }: Shown) => offset);
+    expect(order === 'newest' ? offsets.toReversed() : offsets).toEqual([6999, 14_000, 38_500]);
+    expect(body).toMatchObject({ more: false, searched: 49_000 });
+  },
+);

@@ -217,13 +217,13 @@ type FetchLimits = Pick<ReadLimits, 'maxMessages' | 'maxBytes'>;
  * an overcount if the fetch read beyond that range.
  */
 function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): number {
-  const { messages, leftOut, fetchOffset } = fetched;
+  const { messages, leftOut, fetchOffset, skippedFrom = fetchOffset } = fetched;
   const count = Math.min(leftOut, tail.end - fetchOffset);
   tail.messages = messages.filter(({ offset }) => offset < tail.end);
-  tail.end = fetchOffset;
+  tail.end = Math.min(fetchOffset, Math.max(tail.start, skippedFrom));
   const isGap = tail.messages.length + count < tail.span / 2;
   tail.span = isGap ? tail.span * 2 : fittingMessages(fetched, limits);
-  return count;
+  return count + fetchOffset - tail.end;
 }
 
 /**

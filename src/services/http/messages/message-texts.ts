@@ -7,7 +7,7 @@ import { bufferOf } from '../../../common/collections/kept-copy.ts';
 import type { ClientExecutor, Job } from '../../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { jsonBytes } from '../json/json-text.ts';
-import type { ValueFormat } from '../json/json-values.ts';
+import { fromHeadersInOrder, type ValueFormat } from '../json/json-values.ts';
 import { messageBytes, shownMessage, stringifyAs } from './messages.ts';
 
 /**
@@ -74,11 +74,13 @@ export const messageText = conversion(
     before,
     message,
     format,
+    raw,
   }: {
     readonly before?: object;
     readonly message: DecodedMessage;
     readonly format: ValueFormat;
-  }) => shownMessage(message, format, before),
+    readonly raw?: boolean;
+  }) => shownMessage(message, format, before, raw ? fromHeadersInOrder(message.headers, format) : undefined),
 );
 
 function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buffer) => Buffer): Input {

@@ -3,13 +3,17 @@
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
+import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
-import { inlineRecords } from '../../../common/records/inline.ts';
 import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory } from './message-memory.ts';
+
+/** The marks of a schema-encoded record; see `schemaMark`. */
+const MAGIC_BYTES = [0, 1];
+const SCHEMA_HEADERS = ['__key_schema_id', '__value_schema_id'].map((name) => Buffer.from(name));
 
 /**
  * Keeps counting the request towards the in-flight limits until `work` settles. Otherwise a client could queue an
@@ -22,7 +26,12 @@ export function holdingShare<T>(request: FastifyRequest, context: HttpContext, w
 }
 
 /** Wraps a reader so that schema-encoded keys and values are decoded to JSON text. */
-export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
+export function decoding(
+  reader: MessageReader,
+  request: FastifyRequest,
+  context: HttpContext,
+  { keepsStored = false } = {},
+): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
   const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
   return {
@@ -49,20 +58,19 @@ export function decoding(reader: MessageReader, request: FastifyRequest, context
         return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
       }).finally(() => memory.shrink(bytes));
       reader.unread(messages.slice(decoded.length));
-      return decoded;
+      return keepsStored ? decoded.map((each, at) => ({ ...each, stored: messages[at]! })) : decoded;
     },
   };
 }
 
 /**
- * Whether the batches contain schema-encoded records, in which case a search cannot filter them by their raw bytes. All
- * records in a batch come from one producer, so only the first value of each batch is checked.
+ * Whether the batches contain schema-encoded records, in which case a search cannot filter them by their raw bytes. Every
+ * record is checked, because a batch of dead letters can mix formats.
  */
 function hasSchemas(bytes: Buffer): boolean {
   for (const batch of batches(bytes)) {
-    for (const record of batch.isControl ? [] : inlineRecords(batch)) {
-      if (mayHaveSchema(record)) return true;
-      if (record.value !== null) break;
+    for (const cursor = new RecordCursor(batch); !batch.isControl && cursor.next(); ) {
+      if (cursor.hasDataStartingWith(MAGIC_BYTES) || cursor.hasHeader(SCHEMA_HEADERS)) return true;
     }
   }
   return false;

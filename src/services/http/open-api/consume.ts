@@ -70,6 +70,12 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
     },
     format: valueFormat,
     decode,
+    raw: {
+      type: 'boolean',
+      default: false,
+      description:
+        'Returns messages as they are stored, so that they can be produced again: `decode` applies only to `search`, and `headers` is a list of {key, value} if an object would reorder them',
+    },
     isolation,
   });
 }

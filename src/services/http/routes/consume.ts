@@ -25,14 +25,15 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       response: { 200: { description: 'The messages and the position to continue from', ...page } },
     }),
     async (request, reply) => {
-      const { partition, max: maxMessages, wait: maxWaitMs, format, search: text } = request.query;
+      const { partition, max: maxMessages, wait: maxWaitMs, format, decode, raw, search: text } = request.query;
       const { clock, timeBudget, stopping: signal } = context;
       const executor = context.executorOf(request);
       const memory = context.admitted(request);
       const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
       const opened = await openReader(request.query, ports);
       if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
-      const reader = request.query.decode ? decoding(opened, request, context) : opened;
+      const needsDecoding = decode && (!raw || text !== undefined);
+      const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw }) : opened;
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
       const { messages, searched }: Found =
@@ -47,7 +48,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, searched }).slice(1)}` };
       const body = await listAsJson(
         messages,
-        (message) => converted(messageText, { message, format }, executor),
+        (message) => converted(messageText, { message, format, raw }, executor),
         timeBudget,
         around,
       );

@@ -6,12 +6,17 @@ import { parseTerms, type Term, type Wanted } from './terms.ts';
 const MAX_TERMS = 20;
 /** The maximum number of regular expressions per search. Each one needs a cache of several megabytes. */
 const MAX_PATTERNS = 4;
+/** These limits bound the work per byte of the prefilters, which run on the event loop. */
+const MAX_CLUES = 3;
+const MAX_CLUE_LENGTH = 16;
+/** The dotted capital I and the Kelvin sign become `i` and `k` in lowercase. This finds them as text, bytes or escapes. */
+const ASCII_IN_LOWERCASE = /\u0130|\u212a|\xc4\xb0|\xe2\x84\xaa|\\u0130|\\u212a/;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
 type Test = (message: SearchedMessage) => boolean;
 
 /**
- * Returns a predicate that tests whether a message matches all search terms. Call it only inside the sandbox.
+ * Returns a predicate that tests whether a message matches all search terms. A broker must call it in the sandbox.
  * @throws INVALID_REQUEST if the search is too large or has an invalid regular expression
  */
 export function filterOf(search: string): (content: Content) => boolean {
@@ -27,14 +32,32 @@ export function filterOf(search: string): (content: Content) => boolean {
  * checking each message.
  */
 export function batchFilterOf(search: string): (batches: Buffer) => boolean {
-  const clues = termsOf(search)
-    .map(clueOf)
-    .filter((clue) => clue !== '');
+  const clues = cluesOf(search);
   return (batches) => {
     if (clues.length === 0) return true;
-    const text = batches.toString('latin1').toLowerCase();
-    return clues.every((clue) => text.includes(clue));
+    const text = batches.toString('latin1');
+    return clues.every((clue) => clue.test(text));
   };
+}
+
+/** Returns a prefilter that rules out most messages without parsing them. It is safe to call outside the sandbox. */
+export function messageFilterOf(search: string): (content: Content) => boolean {
+  const clues = cluesOf(search);
+  return (content) => clues.every((clue) => content.some((text) => text !== null && clue.test(text)));
+}
+
+/** Returns patterns that occur in every match. Each finds a term's clue, or another way to write one of its characters. */
+function cluesOf(search: string): RegExp[] {
+  const longestFirst = termsOf(search)
+    .map((term) => clueOf(term).slice(-MAX_CLUE_LENGTH))
+    .filter((clue) => clue !== '')
+    .sort((a, b) => b.length - a.length);
+  return longestFirst.slice(0, MAX_CLUES).map((clue) => {
+    const codes = Array.from(new Set(clue + clue.toUpperCase()), (each) => each.charCodeAt(0).toString(16));
+    const forms = [clue.replace(/\W/g, '\\$&'), String.raw`\\u00(?:${codes.join('|')})`];
+    if (/[ik]/.test(clue)) forms.push(ASCII_IN_LOWERCASE.source);
+    return new RegExp(forms.join('|'), 'i');
+  });
 }
 
 function termsOf(search: string): Term[] {
@@ -47,8 +70,8 @@ function termsOf(search: string): Term[] {
 }
 
 /**
- * Returns a substring that must occur in every batch that matches the term. It contains only ASCII letters and digits,
- * because other characters may be escaped in JSON.
+ * Returns a part of the text that the term looks for. It has only printable ASCII characters, without the three that JSON
+ * can escape with a backslash alone.
  */
 function clueOf({ isExcluded, field, wanted }: Term): string {
   if (isExcluded || wanted.kind !== 'text') return '';
@@ -56,7 +79,7 @@ function clueOf({ isExcluded, field, wanted }: Term): string {
   // These values can match without appearing literally in the batch: `null` matches a missing key, and the same number
   // can be written in several ways.
   if (field !== undefined && (text === 'null' || isNumber(text))) return '';
-  return text.split(/[^a-z0-9]+/).reduce((longest, run) => (run.length > longest.length ? run : longest));
+  return text.split(/[^ -~]|["\\/]/).reduce((longest, run) => (run.length > longest.length ? run : longest));
 }
 
 function testOf({ field, wanted, written }: Term): Test {

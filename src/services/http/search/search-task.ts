@@ -10,7 +10,8 @@ import type { Content } from './searched-message.ts';
 
 interface SearchInput {
   readonly search: string;
-  readonly messages: readonly Content[];
+  /** Null stands for a message that a prefilter has ruled out. */
+  readonly messages: readonly (Content | null)[];
   /** The task's time budget. Once it has elapsed, no more messages are examined. */
   readonly maxMs: number;
 }
@@ -28,8 +29,8 @@ export const matchMessages: Task<SearchInput, boolean[]> = {
     const endMs = clock.monotonic() + maxMs;
     const results: boolean[] = [];
     for (const message of messages) {
-      results.push(matches(message));
-      if (clock.monotonic() >= endMs) break;
+      results.push(message !== null && matches(message));
+      if (message !== null && clock.monotonic() >= endMs) break;
     }
     return results;
   },

@@ -4,11 +4,12 @@ import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
+import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import { detach, NoMemory } from '../messages/message-memory.ts';
 import { messageBytes } from '../messages/messages.ts';
 import type { Admitted } from '../server/admission.ts';
-import { batchFilterOf } from './filter.ts';
+import { batchFilterOf, messageFilterOf } from './filter.ts';
 import { matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
 
@@ -53,10 +54,13 @@ export async function search(
   { clock, slices, sandbox, owner, memory }: SearchPorts,
 ): Promise<Found> {
   const mayBeIn = batchFilterOf(text);
+  const mayMatch = messageFilterOf(text);
+  const candidatesOf = (messages: readonly ConsumedMessage[]) =>
+    firstContents(messages).map((content) => (mayMatch(content) ? content : null));
   const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
   const examine = (messages: readonly ConsumedMessage[]): Promise<boolean[]> =>
     sandbox
-      .run(matchMessages, { search: text, messages: firstContents(messages), maxMs: TASK_MS }, options)
+      .run(matchMessages, { search: text, messages: candidatesOf(messages), maxMs: TASK_MS }, options)
       .catch((cause: unknown) => {
         throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
       });
@@ -84,16 +88,17 @@ export async function search(
   };
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
-    const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
+    const piece: DecodedMessage[] = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
     memory.shrink(heldBytes);
     heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
     if (!memory.grow(heldBytes)) throw new NoMemory();
     for (let at = 0; at < piece.length; ) {
       for (const isMatch of await examine(piece.slice(at))) {
-        const message = piece[at++]!;
+        const examined = piece[at++]!;
         searched++;
         if (!isMatch) continue;
+        const message = examined.stored ?? examined;
         detach(message);
         found.push(message);
         foundBytes += messageBytes(message);
