@@ -50,6 +50,11 @@ export const columns = {
   floodPerSecond: 'flood/s',
   withQuotaPercent: 'with a quota %',
   withoutQuotaPercent: 'without a quota %',
+  searchCpuSeconds: 'search CPU s',
+  searchRatio: 'search / kcat',
+  importCpuSeconds: 'import CPU s',
+  importRatio: 'import / kcat',
+  exportGrowthMb: 'export RSS growth MB',
 };
 
 export type Figure = keyof typeof columns;

@@ -139,9 +139,13 @@ function kindOf(value: unknown): string {
 /** All headers as key-value pairs, in order. */
 export function headerEntries<V>(headers: HeadersOf<V>): (readonly [key: string, value: V | undefined])[] {
   if (isList(headers)) return headers.map(({ key, value }) => [key, value]);
-  return Object.entries(headers).flatMap(([key, value]) =>
-    isList(value) ? value.map((each) => [key, each] as const) : [[key, value] as const],
-  );
+  // This runs for every produced message, and `flatMap` is several times slower than a loop.
+  const entries: [string, V][] = [];
+  for (const key of Object.keys(headers)) {
+    const value = headers[key]!;
+    for (const each of isList<V>(value) ? value : [value]) entries.push([key, each]);
+  }
+  return entries;
 }
 
 /** Converts headers to the kafkajs shape: an object in which a repeated key maps to an array. */

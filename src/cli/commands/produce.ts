@@ -1,12 +1,14 @@
 /** Implements `samsa produce`, which reads text or JSON lines from standard input and sends them as messages. */
-import { addAbortSignal, Readable } from 'node:stream';
+import { addAbortSignal, PassThrough, pipeline, Readable } from 'node:stream';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
 import type { Message } from '../../client/messages.ts';
 import { Producer } from '../../client/produce/producer.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import { withoutUnit } from '../../common/config/units.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
 import { toMessage } from '../../services/http/messages/messages.ts';
 import { unescaped } from './message-format.ts';
@@ -26,6 +28,10 @@ export interface ProduceFlags extends SchemaFlags {
   readonly emptyAsNull?: boolean;
 }
 
+/** Input arrives in chunks of at most 64 KiB. Like `linger.ms`, a short wait lets several of them share a request. */
+const LINGER_MS = 5;
+const READ_AHEAD_BYTES = 512 * 1024;
+const METADATA_MAX_AGE_MS = 1000;
 const BATCH_MESSAGES = 10_000;
 const BATCH_BYTES = 4 * 1024 * 1024;
 
@@ -39,18 +45,22 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   const schedule = scheduleOf(flags);
   const ids: string[] = [];
   const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
-  const producer = new Producer(cluster, { acks, compression: flags.compression ?? 'none' });
+  const producer = new Producer(cluster, {
+    acks,
+    compression: flags.compression ?? 'none',
+    metadataMaxAgeMs: METADATA_MAX_AGE_MS,
+  });
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   await cluster.topic(topic, true);
   const parse = output.isJson ? jsonMessage(flags) : textMessage(flags);
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
   let written = 0;
-  for await (const lines of batchesOf(stdin, delimiter, session.signal())) {
+  for await (const lines of batchesOf(stdin, delimiter, cluster.ports.clock, session.signal())) {
     const parsed = lines.map((line, at) => parse(line, written + at + 1));
     const messages = await encode(parsed, written + 1);
     const outcomes = await producer.send(
       topic,
-      messages.map((message) => ({ ...message, ...schedule })),
+      messages.map((message) => Object.assign(message, schedule)),
     );
     for (const { id } of outcomes) {
       if (id === undefined) continue;
@@ -166,14 +176,16 @@ function parseJson(line: Buffer, where: string) {
 async function* batchesOf(
   stdin: NodeJS.ReadableStream,
   delimiter: Buffer,
+  clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer[]> {
   // Close standard input when the signal is aborted, even if the user is in the middle of typing a line.
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
   let rest: Buffer = Buffer.alloc(0);
-  for await (const chunk of stdin) {
+  // A failure of standard input also fails the iteration, so the callback has nothing to do.
+  for await (const chunk of pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {})) {
     if (signal.aborted) return;
-    rest = Buffer.concat([rest, Buffer.from(chunk as Buffer)]);
+    rest = Buffer.concat([rest, chunk]);
     let lines: Buffer[] = [];
     let bytes = 0;
     let start = 0;
@@ -188,6 +200,7 @@ async function* batchesOf(
     }
     rest = rest.subarray(start);
     if (lines.length > 0) yield lines;
+    if (chunk.length < READ_AHEAD_BYTES) await sleep(clock, LINGER_MS);
   }
   if (rest.length > 0 && !signal.aborted) yield [rest];
 }
