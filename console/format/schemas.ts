@@ -35,18 +35,6 @@ export function topicOf(subject: string): string | undefined {
   return /^(.+)-(?:key|value)$/.exec(subject)?.[1];
 }
 
-/**
- * Extracts the reasons why a schema is incompatible from the messages that a compatibility check returns in Confluent's
- * format.
- */
-export function reasonsOf(messages: readonly string[]): string[] {
-  const version = messages.flatMap((message) => /^\{oldSchemaVersion: (\d+)\}$/.exec(message)?.[1] ?? [])[0];
-  return messages
-    .filter((message) => !/^\{(oldSchemaVersion|oldSchema|compatibility):/.test(message))
-    .map((message) => /^\{errorType:'\w+', description:'(.*)'\}$/s.exec(message)?.[1] ?? message)
-    .map((reason) => (version === undefined ? reason : `Version ${version}: ${reason}`));
-}
-
 export function formatReferences(references: readonly Reference[] = []): string {
   return references.map(({ name, subject, version }) => `${name}=${subject}@${version}`).join('\n');
 }

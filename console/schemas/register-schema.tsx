@@ -1,10 +1,12 @@
 /** A two-step dialog in which the user first checks a schema's compatibility and then registers it. */
+
 import { Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
+import { reasonsOf } from '../../src/services/schema-registry/reasons.ts';
 import { checkSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
-import { FORMATS, formatReferences, parseReferences, reasonsOf, schemaText } from '../format/schemas.ts';
+import { FORMATS, formatReferences, parseReferences, schemaText } from '../format/schemas.ts';
 import { Form } from '../parts/form.tsx';
 import { SchemaDiff } from './schema-text.tsx';
 

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as registry from '../../console/api/schemas.ts';
 import { type DiffLine, diffLines, folded } from '../../console/format/diff.ts';
-import { formatReferences, parseReferences, reasonsOf, topicOf } from '../../console/format/schemas.ts';
+import { formatReferences, parseReferences, topicOf } from '../../console/format/schemas.ts';
+import { reasonsOf } from '../../src/services/schema-registry/reasons.ts';
 import { sharedHttp } from '../services/http/support.ts';
 
 const startHttp = sharedHttp();

@@ -160,6 +160,7 @@ function addSchemaCommands(program: Command, run: Run): void {
       SCHEMAS_TOPIC[0],
       "the schema registry topic (default: the broker's)",
     );
+  const force = ['--force', "write to the registry topic even if Samsa's registry is not known to manage it"] as const;
   const withFile = (name: string): Command =>
     command(name)
       .argument('<subject>', 'such as orders-value, for the values of the topic orders')
@@ -180,11 +181,17 @@ function addSchemaCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.showSchema));
   withFile('register')
     .description('add a version to a subject, if it is compatible')
-    .option('--force', "write to the registry topic even if Samsa's registry is not known to manage it")
+    .option(...force)
     .action(run((actions) => actions.registerSchema));
   withFile('check')
     .description('check compatibility without registering; exits with 1 if incompatible')
     .action(run((actions) => actions.checkSchema));
+  command('compatibility')
+    .description("show or change a subject's compatibility level")
+    .argument('<subject>')
+    .argument('[level]', 'backward, forward or full, each optionally with _transitive, or none')
+    .option(...force)
+    .action(run((actions) => actions.schemaCompatibility));
 }
 
 function addConfigCommands(program: Command, run: Run): void {
@@ -484,6 +491,7 @@ function withMessageOptions(command: Command): Command {
       "kcat's tokens: %s value, %k key, %t topic, %p partition, %o offset, %T time, %h headers",
       '%s\\n',
     )
+    .option('--search <terms>', 'print only messages that match, as in the console: words, field:value, /regex/')
     .option('--values <as>', 'how --json prints values: text, json or base64', choice('text', 'json', 'base64'), 'text')
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
     .option('--no-decode', 'print keys and values as raw bytes')

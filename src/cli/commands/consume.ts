@@ -13,6 +13,7 @@ import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
 import { toExportedMessage } from '../../services/http/messages/messages.ts';
+import { contentOf } from '../../services/http/search/searched-message.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
 import { parseOffset, type Session, UsageError } from './session.ts';
@@ -30,6 +31,7 @@ export interface ConsumeFlags {
    */
   readonly decode?: boolean;
   readonly schemasTopic?: string;
+  readonly search?: string;
   readonly group?: string;
   readonly isolation?: Isolation;
 }
@@ -38,6 +40,7 @@ const DEFAULT_FORMAT = '%s\\n';
 
 /** Prints a batch of messages. Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
+type Select = (messages: readonly ConsumedMessage[]) => Promise<readonly ConsumedMessage[]>;
 
 /**
  * Prints messages until it reaches the end of the partitions (`--exit-at-end`), has printed `--count` messages, or is
@@ -101,6 +104,7 @@ async function consumePartitions(
   print: Print,
 ): Promise<void> {
   const { cluster } = session;
+  const select = await selector(session, flags);
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
   const isolation = flags.isolation ?? 'read_uncommitted';
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
@@ -110,12 +114,27 @@ async function consumePartitions(
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   while (!signal.aborted && left > 0 && reader.positions().length > 0) {
     for (const batch of await reader.poll()) {
-      left = await printBatch(batch, left, print);
+      left = await printBatch({ ...batch, messages: await select(batch.messages) }, left, print);
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
       // arrived after the command started, as kcat does.
       if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) reader.drop(batch);
     }
   }
+}
+
+/** Returns a function that applies `--search`. As in the console, messages with a schema are searched as JSON. */
+async function selector({ cluster }: Session, { search, decode = true, schemasTopic }: ConsumeFlags): Promise<Select> {
+  if (search === undefined) return async (messages) => messages;
+  const { filterOf, messageFilterOf } = await import('../../services/http/search/filter.ts');
+  const [mayMatch, matches] = [messageFilterOf(search), filterOf(search)];
+  const schemas = new Schemas(cluster, schemasTopic);
+  return async (messages) => {
+    const isMatch: boolean[] = [];
+    for await (const chunk of decode ? schemas.decode(messages) : [messages]) {
+      for (const content of chunk.map(contentOf)) isMatch.push(mayMatch(content) && matches(content));
+    }
+    return messages.filter((_, at) => isMatch[at]);
+  };
 }
 
 /** With `--exit-at-end`, time out instead of waiting forever for an unavailable broker. */
@@ -132,6 +151,9 @@ async function consumeAsMember(
   const { cluster } = session;
   if (flags.partition !== undefined) {
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions');
+  }
+  if (flags.search !== undefined) {
+    throw new UsageError('--search cannot be used with --group: the group would lose the messages that do not match');
   }
   const start = parseOffset(flags.offset ?? 'earliest');
   if (start.kind !== 'earliest' && start.kind !== 'latest') {

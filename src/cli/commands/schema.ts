@@ -1,11 +1,13 @@
 /**
- * Implements the `samsa schema` subcommands: list, show, register and check. Like `produce` and `consume`, they access
- * the schema registry topic directly.
+ * Implements the `samsa schema` subcommands: list, show, register, check and compatibility. Like `produce` and
+ * `consume`, they access the schema registry topic directly.
  */
 import { extname } from 'node:path';
 import { text as streamText } from 'node:stream/consumers';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Reference } from '../../client/schemas/schema-content.ts';
+import { RegistryError } from '../../services/schema-registry/errors.ts';
+import { reasonsOf } from '../../services/schema-registry/reasons.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
@@ -72,7 +74,12 @@ export async function registerSchema(
   const { registry, state } = await open(session, flags);
   const request = await requestOf(session, state, subject, file, flags);
   const known = await registry.registered(state, request);
-  const { version, id } = known ?? (await registry.register(cluster, request));
+  const explain = async (cause: unknown): Promise<never> => {
+    if (!(cause instanceof RegistryError && cause.code === 'INCOMPATIBLE_SCHEMA')) throw cause;
+    const reasons = reasonsOf(await registry.check(await registry.store.read(cluster), request));
+    throw new Error(`the schema is not compatible with ${subject}. ${reasons.join('. ')}. ${adviceFor(subject)}`);
+  };
+  const { version, id } = known ?? (await registry.register(cluster, request).catch(explain));
   output.json({ subject, version, id, created: known === undefined });
   output.line(
     `${known === undefined ? 'registered' : 'already registered'} as ${subject} version ${version}, ID ${id}`,
@@ -87,7 +94,7 @@ export async function checkSchema(
 ): Promise<number> {
   const { output } = session;
   const { registry, state, configIn, withoutAlias } = await open(session, flags);
-  const reasons = await registry.check(state, await requestOf(session, state, subject, file, flags));
+  const reasons = reasonsOf(await registry.check(state, await requestOf(session, state, subject, file, flags)));
   const target = withoutAlias(state, subject);
   const compatibility = String(configIn(state, target).compatibilityLevel);
   const compatible = reasons.length === 0;
@@ -95,7 +102,32 @@ export async function checkSchema(
   if (state.versions(target).length === 0) output.line(`valid; ${subject} has no versions to compare with`);
   else output.line(`${compatible ? 'compatible' : 'not compatible'} with ${subject} (${compatibility})`);
   for (const reason of reasons) output.line(`  ${reason}`);
+  if (!compatible) output.line(adviceFor(subject));
   return compatible ? ExitCode.OK : ExitCode.FAILED;
+}
+
+function adviceFor(subject: string): string {
+  return `Change the schema, or choose another level with: samsa schema compatibility ${subject} LEVEL`;
+}
+
+export async function schemaCompatibility(
+  session: Session,
+  name: string,
+  level: string | undefined,
+  flags: RegistryFlags & ForceFlag,
+): Promise<void> {
+  const { cluster, output } = session;
+  // The registry would take an empty name for its global config.
+  if (name === '') throw new UsageError('the subject must not be empty');
+  const { registry, state, configIn, updateConfig, withoutAlias } = await open(session, flags);
+  const subject = withoutAlias(state, name);
+  if (level !== undefined) {
+    if (flags.force !== true) await requireOwnRegistry(session);
+    await registry.store.change(cluster, (now) => updateConfig(now, subject, { compatibility: level.toUpperCase() }));
+  }
+  const compatibility = String(configIn(await registry.store.read(cluster), subject).compatibilityLevel);
+  output.json({ subject, compatibility });
+  output.line(`${subject}: ${compatibility}`);
 }
 
 async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
@@ -118,9 +150,7 @@ async function requireOwnRegistry({ cluster }: Session): Promise<void> {
     mode === undefined
       ? "the cluster is not Samsa, or you may not read its brokers' configs"
       : `the cluster has schema.registry=${mode}`;
-  throw new Error(
-    `${why}. If another schema registry uses the topic, register the schema there. Otherwise, add --force`,
-  );
+  throw new Error(`${why}. If another schema registry uses the topic, make the change there. Otherwise, add --force`);
 }
 
 async function requestOf(

@@ -5,6 +5,6 @@
 
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';
-export { configIn } from './settings.ts';
+export { configIn, updateConfig } from './settings.ts';
 export { withoutAlias } from './store/state.ts';
 export { decodeMessages, SchemaValues } from './values.ts';

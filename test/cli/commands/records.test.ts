@@ -58,3 +58,28 @@ test('broker.produce() takes {json} and {base64}, but no other object', async ()
   const image = { base64: '', name: 'cat.jpg' };
   await expect(broker.produce('t', { value: image })).rejects.toThrow('must be a string or bytes');
 });
+
+test('consume --search matches decoded values, prints stored bytes with --json, and counts only matches', async () => {
+  const { samsa, stored } = await start();
+  expect((await samsa('consume visits -e --search city:linz')).stdout).toBe('{"city":"Linz"}\n');
+  expect((await samsa('consume visits -c 1 --search KRAKÓW -f %o')).stdout).toBe('2');
+  await samsa('produce copy --json', (await samsa('consume visits -e --json --search city:linz')).stdout);
+  expect(await stored('copy')).toEqual([RECORDS[0]]);
+  expect((await samsa('consume visits -e --search /(/')).stderr).toContain('regular expression');
+  expect((await samsa('consume visits -e --search a -G g')).stderr).toContain('cannot be used with --group');
+});
+
+test('an incompatible schema gets readable reasons, and the command that changes the compatibility level', async () => {
+  const { samsa } = await start();
+  const next = JSON.stringify({ ...VISIT, fields: [{ name: 'day', type: 'int' }] });
+  for (const command of ['check', 'register']) {
+    const { code, stdout, stderr } = await samsa(`schema ${command} visits-value -`, next);
+    expect(code).toBe(1);
+    expect(stdout + stderr).toMatch(/Version 1: .*day.*samsa schema compatibility visits-value/s);
+    expect(stdout + stderr).not.toMatch(/errorType|oldSchema/);
+  }
+  expect((await samsa('schema compatibility visits-value sideways')).code).not.toBe(0);
+  expect((await samsa('schema compatibility visits-value')).stdout).toBe('visits-value: BACKWARD\n');
+  expect((await samsa('schema compatibility visits-value none')).stdout).toBe('visits-value: NONE\n');
+  expect((await samsa('schema register visits-value -', next)).code).toBe(0);
+});
