@@ -399,6 +399,11 @@ const features: Suites = {
     files: ['features/console/console.test.ts'],
     short: '--short',
   },
+  'console-records': {
+    does: 'the console exports and redrives records without changing their bytes or order',
+    tier: 'gate',
+    files: ['features/console/records.test.ts'],
+  },
   'console-cluster': {
     does: "the console's cluster operations in Chromium, while nodes are killed",
     tier: 'nightly',

@@ -28,13 +28,15 @@ export interface Header {
 }
 
 export function headersOf({ headers }: Message): Header[] {
+  // A raw message has a list if an object would reorder its headers.
+  if (Array.isArray(headers)) return headers;
   return Object.entries(headers).flatMap(([key, values]) => [values].flat().map((value) => ({ key, value })));
 }
 
 /** Where a message listing starts, and whether it runs from oldest to newest or the reverse. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
-type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation'>>;
+type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation' | 'raw'>>;
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });
@@ -69,4 +71,20 @@ export async function produce(topic: string, message: NewMessage): Promise<Writt
   const [written] = offsets;
   if (written?.detail !== undefined) throw new Error(written.detail);
   return written!;
+}
+
+/** Produces copies of raw messages, with new timestamps. The result for a message that failed has a `detail`. */
+export async function produceCopies(topic: string, messages: readonly Message[]): Promise<readonly Written[]> {
+  await describeTopic(topic);
+  const records = messages.map(({ key, value, headers }) => ({ key, value, headers }));
+  return (await post<FromSchema<typeof writtenOffsets>>('produce', { topic, records })).offsets;
+}
+
+/** The headers in which Spring for Apache Kafka and Kafka Connect name the topic that a dead letter came from. */
+const ORIGIN_HEADERS = ['kafka_dlt-original-topic', 'kafka_original-topic', '__connect.errors.topic'];
+
+/** Spring adds a header for each retry topic, so the first one has the original topic. */
+export function originalTopicOf(message: Message): string | undefined {
+  const name = headersOf(message).find(({ key }) => ORIGIN_HEADERS.includes(key))?.value;
+  return typeof name === 'string' && !name.startsWith('_') ? name : undefined;
 }

@@ -8,7 +8,7 @@ export function jsonLines(messages: readonly Message[]): string {
 }
 
 /** RFC 4180 CSV. The byte order mark makes spreadsheets read it as UTF-8. */
-export function csv(messages: readonly Message[]): string {
+export function csv(messages: readonly Message[], isFirstPage = true): string {
   const rows = messages.map(({ timestamp, partition, offset, key, value, headers }) => [
     isoTime(timestamp),
     String(partition),
@@ -17,8 +17,8 @@ export function csv(messages: readonly Message[]): string {
     textOf(value),
     Object.keys(headers).length === 0 ? '' : JSON.stringify(headers),
   ]);
-  const all = [['time', 'partition', 'offset', 'key', 'value', 'headers'], ...rows];
-  return `\ufeff${all.map((cells) => `${cells.map(cellOf).join(',')}\r\n`).join('')}`;
+  const heading = isFirstPage ? '\ufefftime,partition,offset,key,value,headers\r\n' : '';
+  return heading + rows.map((cells) => `${cells.map(cellOf).join(',')}\r\n`).join('');
 }
 
 function textOf(data: Data): string {

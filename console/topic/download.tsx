@@ -1,34 +1,83 @@
 import { Button } from '@mantine/core';
-import type { Message } from '../api/messages.ts';
+import { useEffect, useRef, useState } from 'react';
+import { canWrite } from '../app/mode.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
+import { Failure } from '../parts/failure.tsx';
+import { allMatches } from './all-matches.ts';
+import type { View } from './message-list.ts';
+import { Redrive } from './redrive.tsx';
 
 /** How long the object URL stays valid, which must be long enough for the browser to start the download. */
 const KEPT_MS = 10_000;
 
 interface DownloadProps {
   readonly topic: string;
-  readonly messages: readonly Message[];
+  readonly view: View;
 }
 
-/** Downloads the displayed messages. */
-export function Download({ topic, messages }: DownloadProps) {
-  const save = (extension: string, content: string): void => {
-    const link = document.createElement('a');
-    link.href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
-    link.download = `${topic}.${extension}`;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), KEPT_MS);
+/** Downloads or redrives all messages of the view, including those that are not shown yet. */
+export function Download({ topic, view }: DownloadProps) {
+  const [progress, setProgress] = useState<string>();
+  const [failure, setFailure] = useState<Error>();
+  const [redriven, setRedriven] = useState<View>();
+  const reading = useRef<AbortController>(undefined);
+  useEffect(() => () => reading.current?.abort(), []);
+  const download = async (extension: 'jsonl' | 'csv'): Promise<void> => {
+    reading.current = new AbortController();
+    const { signal } = reading.current;
+    setFailure(undefined);
+    setProgress('Exporting');
+    try {
+      const read = await allMatches(topic, view);
+      // The browser can move blobs to disk, which it cannot do with strings.
+      const parts: Blob[] = [];
+      let found = 0;
+      for await (const { messages, percent } of read(extension === 'csv' ? 'decoded' : 'raw', signal)) {
+        parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
+        found += messages.length;
+        setProgress(`Exporting: ${counted(found, 'message')}, ${percent}%`);
+      }
+      save(`${topic}.${extension}`, parts);
+    } catch (cause) {
+      if (!signal.aborted && cause instanceof Error) setFailure(cause);
+    }
+    setProgress(undefined);
   };
   return (
     <div className="download">
-      <span className="muted">Download the {counted(messages.length, 'message')} shown</span>
-      <Button variant="default" onClick={() => save('jsonl', jsonLines(messages))}>
-        JSON lines
-      </Button>
-      <Button variant="default" onClick={() => save('csv', csv(messages))}>
-        CSV
-      </Button>
+      <span className="muted" aria-live="polite">
+        {progress ?? `Export all ${view.search === '' ? 'messages' : 'matches'}`}
+      </span>
+      {progress === undefined ? (
+        <>
+          <Button variant="default" onClick={() => download('jsonl')}>
+            JSON lines
+          </Button>
+          <Button variant="default" onClick={() => download('csv')}>
+            CSV
+          </Button>
+          {canWrite && (
+            <Button variant="default" onClick={() => setRedriven(view)}>
+              Send to a topic
+            </Button>
+          )}
+        </>
+      ) : (
+        <Button variant="default" onClick={() => reading.current?.abort()}>
+          Cancel
+        </Button>
+      )}
+      {failure !== undefined && <Failure failure={failure} />}
+      {redriven !== undefined && <Redrive topic={topic} view={redriven} onClose={() => setRedriven(undefined)} />}
     </div>
   );
+}
+
+function save(name: string, parts: Blob[]): void {
+  const link = document.createElement('a');
+  link.href = URL.createObjectURL(new Blob(parts, { type: 'application/octet-stream' }));
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), KEPT_MS);
 }

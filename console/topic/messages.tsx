@@ -84,7 +84,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           />
           {failure !== undefined && <Failure failure={failure} retry={() => list.open()} />}
           <ListEnd state={state} view={view} topic={details} onMore={() => list.more()} onPause={() => list.pause()} />
-          {messages.length > 0 && <Download topic={topic} messages={messages} />}
+          {messages.length > 0 && <Download topic={topic} view={view} />}
         </div>
         {selected !== undefined && (
           <MessageDetails

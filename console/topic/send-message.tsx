@@ -1,6 +1,6 @@
 import { ActionIcon, Button, Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { type Data, type Header, headersOf, type Message, produce } from '../api/messages.ts';
+import { type Data, type Header, headersOf, type Message, originalTopicOf, produce } from '../api/messages.ts';
 import { listSubjects } from '../api/schemas.ts';
 import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
@@ -43,8 +43,10 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   // Preselect the subject `<topic>-value`, which is the name that serializers use by default.
   const subject = subjects.find((each) => each === `${topic}-value`);
   const value = edited ?? { data: '', schema: subject === undefined ? undefined : { subject } };
-  const [target, setTarget] = useState(topic);
+  const [chosen, setTarget] = useState<string>();
   const { data: topics = [] } = useLoaded('topic names', listTopicNames);
+  const origin = original && originalTopicOf(original);
+  const target = chosen ?? [...topics].find((name) => name === origin) ?? topic;
   const { data: details } = useLoaded(`target ${target}`, (signal) => describeTopic(target, signal));
   const [partition, setPartition] = useState('');
   const [headers, setHeaders] = useState<readonly Row[]>(() =>
