@@ -88,6 +88,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa schema register carts-value cart.proto --reference item.proto=items-value@1',
   ],
   'schema check': ['samsa schema check orders-value order.avsc'],
+  'schema compatibility': ['samsa schema compatibility orders-value full'],
   'config get': ['samsa config get topic orders', 'samsa config get broker 1 --all'],
   'config set': [
     'samsa config set topic orders retention.ms=7d max.message.bytes=2MB',
