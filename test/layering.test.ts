@@ -50,9 +50,10 @@ const topLevelRules: ImportRules = {
   services: [...shared, 'client', 'admin', 'broker/node/facade.ts'],
   embedded: belowEntryPoints,
   'index.ts': [...belowEntryPoints, 'embedded'],
-  cli: [...belowEntryPoints, 'embedded', 'index.ts'],
+  cli: [...belowEntryPoints, 'embedded', 'chaos', 'index.ts'],
   // `samsa chaos` reaches the broker only through the control interface.
-  'cli/chaos': [...shared, 'cli', 'services/init'],
+  chaos: [...shared, 'services/init'],
+  'cli/chaos': [...shared, 'chaos', 'cli', 'services/init'],
   'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
   'sandbox-worker.ts': [...configured, 'services'],
 };
@@ -126,18 +127,18 @@ const folderRules: ImportRules = {
  * runs in a simulation. Fastify opens the HTTP listeners itself.
  */
 const restrictedModules: Readonly<Record<string, readonly string[]>> = {
-  fs: ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
+  fs: ['common/platform', 'cli', 'chaos/run', 'broker/config', 'common/security/keystore.ts'],
   'fs/promises': ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
   net: ['common/platform'],
   tls: ['common/platform'],
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'cli/chaos/run/test-broker.ts'],
+  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'chaos/run'],
   https: ['services/http', 'common/platform'],
   http2: [],
   worker_threads: ['common/platform'],
-  child_process: ['cli'],
+  child_process: ['cli', 'chaos/run'],
   cluster: [],
   timers: ['common/platform'],
   'timers/promises': ['common/platform'],
@@ -244,7 +245,7 @@ const jsonParsers = [
   ...['balancing/stored-batch.ts', 'diagnostics/trace.ts', 'log/directories'].map((file) => `broker/${file}`),
   ...['mirroring/coordinator.ts', 'raft/quorum-state.ts', 'security/sasl/oauth'].map((file) => `broker/${file}`),
   // Code that runs in the user's own program.
-  ...['admin/backup', 'cli', 'client/queue/queue-message.ts'],
+  ...['admin/backup', 'cli', 'chaos', 'client/queue/queue-message.ts'],
 ];
 
 /** Exports that only the listed folders and files may import as values. `*` stands for all exports of a module. */
@@ -310,7 +311,7 @@ const BACKTRACKING = new RegExp(
 );
 const mayBacktrack = [
   // The operator's own arguments, variables and files.
-  ...['cli', 'common/config/properties.ts', 'broker/config/sources', 'broker/config/warnings.ts'],
+  ...['cli', 'chaos', 'common/config/properties.ts', 'broker/config/sources', 'broker/config/warnings.ts'],
   'broker/metadata/directories',
   // Runs in a sandbox with a time limit.
   'services/schema-registry/formats',

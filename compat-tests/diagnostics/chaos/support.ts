@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import type { Report } from '../../../src/cli/chaos/report/format.ts';
+import type { Report } from '../../../src/chaos/report/format.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type ExecResult, exec, samsaScript } from '../../harness/commands.ts';
 import { folder, pythonWith } from '../../harness/install.ts';

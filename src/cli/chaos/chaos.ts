@@ -1,6 +1,17 @@
 /** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0210). */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { checkAccepted, checkTrialId, plan, replay } from '../../chaos/faults/plan.ts';
+import { type ChaosFlags, type Config, type Setup, UntestableError } from '../../chaos/options.ts';
+import { valuesByPath } from '../../chaos/outputs/compare.ts';
+import { isWithin, STATE } from '../../chaos/outputs/item.ts';
+import { checkCommands } from '../../chaos/reference/advice.ts';
+import { confirmReference, establishReference, type Reference } from '../../chaos/reference/reference.ts';
+import { conclusion, failureLines, junitXml, type Report, remarksOn, section } from '../../chaos/report/format.ts';
+import { type RunResult, replayCommand, resultOf } from '../../chaos/report/result.ts';
+import { gapsOf, summarize, whyUndecided } from '../../chaos/report/summary.ts';
+import { StallFreeClock } from '../../chaos/run/stall-free-clock.ts';
+import { runTrial } from '../../chaos/trial.ts';
 import { runnable } from '../../common/collections/advice.ts';
 import { count } from '../../common/collections/wording.ts';
 import { Output, type OutputStream } from '../commands/output.ts';
@@ -8,17 +19,7 @@ import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from '../stop-signals.ts';
 import { loadConfig } from './config.ts';
-import { checkAccepted, checkTrialId, plan, replay } from './faults/plan.ts';
-import { type ChaosFlags, type Config, type Setup, UntestableError } from './options.ts';
-import { valuesByPath } from './outputs/compare.ts';
-import { isWithin, STATE } from './outputs/item.ts';
-import { checkCommands } from './reference/advice.ts';
-import { confirmReference, establishReference, type Reference } from './reference/reference.ts';
-import { conclusion, failureLines, junitXml, type Report, remarksOn, section } from './report/format.ts';
-import { type RunResult, replayCommand, resultOf } from './report/result.ts';
-import { gapsOf, summarize, whyUndecided } from './report/summary.ts';
-import { StallFreeClock } from './run/stall-free-clock.ts';
-import { runTrial } from './trial.ts';
+import { launchBroker } from './launch-broker.ts';
 
 /** Longer than kafkajs, Sarama and kafka-go retry by default. */
 const DEFAULT_OUTAGE_MS = 30_000;
@@ -92,6 +93,7 @@ function setupOf(config: Config, { env, stderr }: ChaosHost, signal: AbortSignal
     env,
     clock: new StallFreeClock(),
     signal,
+    launchBroker,
     outageMs: flags.outage ?? DEFAULT_OUTAGE_MS,
     settleMs: flags.settle ?? DEFAULT_SETTLE_MS,
     timeoutMs: flags.timeout ?? DEFAULT_TIMEOUT_MS,

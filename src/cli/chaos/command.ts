@@ -1,7 +1,7 @@
 /** Declares `samsa chaos`. Its implementation is loaded lazily. */
 import type { Command } from 'commander';
+import type { ChaosFlags } from '../../chaos/options.ts';
 import { addChaosOptions } from './flags.ts';
-import type { ChaosFlags } from './options.ts';
 
 export function addChaosCommand(program: Command): void {
   addChaosOptions(program.command('chaos'))

@@ -2,12 +2,19 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import {
+  type ChaosFlags,
+  CONFIG_FILE,
+  type CommandLine,
+  type Config,
+  linesToAdd,
+  UntestableError,
+} from '../../chaos/options.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
 import { validated } from '../../services/init/declarations.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { fileSource, objectSource, type Source } from '../../services/init/source.ts';
 import { addChaosOptions } from './flags.ts';
-import { type ChaosFlags, CONFIG_FILE, type CommandLine, type Config, linesToAdd, UntestableError } from './options.ts';
 
 const INIT_KEYS = ['topics', 'configs', 'schemas', 'users', 'acls'];
 const OWN_KEYS = ['command', 'commands', ...INIT_KEYS];

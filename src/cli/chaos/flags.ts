@@ -1,8 +1,8 @@
 /** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CONFIG_FILE, PROBLEMS } from '../../chaos/options.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { collect, PORT } from '../node-options.ts';
-import { CONFIG_FILE, PROBLEMS } from './options.ts';
 
 export function addChaosOptions(command: Command): Command {
   return command

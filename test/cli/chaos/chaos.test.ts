@@ -5,14 +5,15 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { INJECT } from '../../../src/chaos/faults/faults.ts';
+import { trialOf } from '../../../src/chaos/faults/plan.ts';
+import type { ChaosFlags, Setup } from '../../../src/chaos/options.ts';
+import { establishReference } from '../../../src/chaos/reference/reference.ts';
+import { Descendants } from '../../../src/chaos/run/descendants.ts';
+import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/chaos/run/process-tree.ts';
+import { Run } from '../../../src/chaos/run/run.ts';
 import { chaos } from '../../../src/cli/chaos/chaos.ts';
-import { INJECT } from '../../../src/cli/chaos/faults/faults.ts';
-import { trialOf } from '../../../src/cli/chaos/faults/plan.ts';
-import type { ChaosFlags, Setup } from '../../../src/cli/chaos/options.ts';
-import { establishReference } from '../../../src/cli/chaos/reference/reference.ts';
-import { Descendants } from '../../../src/cli/chaos/run/descendants.ts';
-import { HAS_SIGNALS, ProcessTree, shellLine } from '../../../src/cli/chaos/run/process-tree.ts';
-import { Run } from '../../../src/cli/chaos/run/run.ts';
+import { launchBroker } from '../../../src/cli/chaos/launch-broker.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
@@ -205,6 +206,7 @@ const setupOf = (command: string[], clock = new SystemClock(), signal = new Abor
   signal,
   settleMs: NEVER_MS,
   timeoutMs: NEVER_MS,
+  launchBroker,
   onOutput: () => {},
 });
 

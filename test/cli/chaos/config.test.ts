@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import type { ChaosFlags } from '../../../src/chaos/options.ts';
 import { loadConfig } from '../../../src/cli/chaos/config.ts';
-import type { ChaosFlags } from '../../../src/cli/chaos/options.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'samsa chaos '));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,0 +1,338 @@
+/**
+ * Injects each fault, from the start of the application until it is free to recover. Only what Apache Kafka, a network
+ * or an operating system can do belongs here, because a correct application must always pass (ADR 0141).
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { sleep, waitAtMost } from '../../common/async/sleep.ts';
+import { hasDatabase } from '../options.ts';
+import type { Reference } from '../reference/reference.ts';
+import { endOf } from '../run/application.ts';
+import { HAS_SIGNALS } from '../run/process-tree.ts';
+import { GRACE_MS, type Run } from '../run/run.ts';
+import { route, tolerate } from '../run/test-broker.ts';
+import { type FaultName, MOMENTS, type Trial } from './plan.ts';
+import { FOREVER, Trap } from './trap.ts';
+
+/** How long the application works on a fetch response before a fault "after a fetch". */
+const PROCESSING_MS = 50;
+/** How long a request stays in flight after SIGTERM. An application that does not wait for it exits sooner. */
+const IN_FLIGHT_MS = 2000;
+/** How much longer it stays in flight if the application commits meanwhile. Exiting takes time on a busy machine. */
+const EXITING_MS = 6000;
+/** How long a member needs to notice a rebalance. The default heartbeat interval is 3 s. */
+const NOTICE_MS = 4000;
+/** The longest that output is held. Clients time out their requests after 30 s by default. */
+const MAX_HOLD_MS = 15_000;
+/** Output is held for long enough to see an auto-commit, which clients send every 5 s by default. */
+const MIN_HOLD_MS = 6500;
+
+/** Resolves to the reason if the fault could not be injected. */
+type Inject = (run: Run, trial: Trial, reference: Reference) => Promise<string | undefined>;
+
+export const NOT_REACHED = 'the application did not reach that moment';
+
+/**
+ * Starts the application, and calls `strike` when it reaches the trial's moment.
+ * @param effect what the broker does to the request that marks the moment
+ * @param signal sent at that very moment, because holding a request does not stop a sender that does not wait for it
+ */
+function atMoment(
+  effect: object,
+  strike: (run: Run, trap: Trap, trial: Trial, reference: Reference) => Promise<string | undefined> | Promise<void>,
+  signal?: 'SIGKILL' | 'SIGSTOP',
+): Inject {
+  return async (run, trial, reference) => {
+    const faults = trial.targets.map(({ step, api, topic }) => ({
+      api,
+      topic,
+      nth: trial.nth,
+      after: MOMENTS[trial.moment].isAfter || step === 'fetch' || undefined,
+      hasRecords: step === 'fetch' || undefined,
+      ...effect,
+    }));
+    if (!run.input.isUpfront && !(await run.warmUp())) return NOT_REACHED;
+    const trap = await Trap.set(run, faults);
+    if (run.input.isUpfront) await run.start();
+    const { app } = run;
+    const isFetch = trial.targets[0]?.step === 'fetch';
+    const signalled =
+      signal === undefined || isFetch ? undefined : trap.whenFired().then((hasFired) => hasFired && app.signal(signal));
+    // The first moment is due with the first input, so wait longer before using up the input meant for later.
+    const isPatient = trial.nth === 1 || !reference.profile.commits;
+    const quietMs = run.setup.settleMs + (isPatient ? 1.5 * reference.longestSilenceMs : 0);
+    if (!(await feedUntil(run, quietMs, trap.hasFired))) return NOT_REACHED;
+    await signalled;
+    if (isFetch) {
+      await trap.remove();
+      await sleep(run.setup.clock, PROCESSING_MS);
+    }
+    return (await strike(run, trap, trial, reference)) ?? undefined;
+  };
+}
+
+/** Releases input, and more of it whenever the application has finished. Resolves to whether the condition was met. */
+async function feedUntil(run: Run, quietMs: number, condition: () => Promise<boolean>): Promise<boolean> {
+  const { input } = run;
+  await input.release();
+  await run.wait(async () => {
+    if (await condition()) return true;
+    if (!input.hasMore) return run.isIdle;
+    if (run.isIdle || (await run.isDrained(quietMs))) await input.release();
+    return false;
+  });
+  return condition();
+}
+
+/** Starts the application, and calls `strike` once it has processed some of its input. */
+function amidInput(strike: (run: Run, reference: Reference) => Promise<void>): Inject {
+  return async (run, _trial, reference) => {
+    const { input, history } = run;
+    if (!(await run.warmUp())) return NOT_REACHED;
+    if (input.wavesLeft > 1) await input.release();
+    const isDue = () => (input.isUpfront ? history.hasRecords : run.hasTakenInput());
+    if ((await run.wait(isDue)) !== 'done') return NOT_REACHED;
+    await strike(run, reference);
+    return undefined;
+  };
+}
+
+/** Lets a fault last for `ms`, with more input. It ends early if the application exits, or commits everything. */
+async function endure(run: Run, ms: number, { profile }: Reference): Promise<void> {
+  await run.input.releaseDuringFault();
+  await run.until(ms, () => profile.commits && !profile.requests && run.isDrained());
+}
+
+function holdMs({ setup }: Run, { workMs }: Reference): number {
+  return Math.min(Math.max(workMs + setup.settleMs, MIN_HOLD_MS), MAX_HOLD_MS);
+}
+
+/** Makes the broker unreachable during `work`. Records still arrive, as from producers that can reach it. */
+async function withoutBroker(run: Run, work: () => Promise<unknown>): Promise<undefined> {
+  const { kafka } = run.network;
+  await run.act('the broker is down', 'broker-down');
+  const trap = await Trap.set(run, kafka === undefined ? [{ disconnect: true }] : []);
+  await kafka?.close();
+  await work();
+  await run.act('the broker is up');
+  await trap.remove();
+  await kafka?.open();
+}
+
+function badRecord(value: string | null): Inject {
+  return async (run) => {
+    run.input.insertRecord(value);
+    if (!(await run.warmUp())) return NOT_REACHED;
+    await run.act(`the input includes a record with the value ${value}`, 'bad-record');
+    return undefined;
+  };
+}
+
+const HOLD = { barrier: true };
+const HOLD_ALL = { barrier: true, count: FOREVER };
+
+async function killAndRestart(run: Run, trap: Trap): Promise<void> {
+  await run.app.kill();
+  await run.act('SIGKILL');
+  await restart(run, trap);
+}
+
+const kill = atMoment(HOLD, killAndRestart, 'SIGKILL');
+
+/** Stops the application when its commit arrives, because an asynchronous one would work on while that is applied. */
+const killAfterCommit = atMoment(
+  { ...HOLD, after: undefined },
+  async (run, trap) => {
+    await run.refresh();
+    const { commits } = run.history;
+    await trap.remove();
+    await run.until(MAX_HOLD_MS, () => run.history.commits > commits);
+    await killAndRestart(run, trap);
+  },
+  'SIGSTOP',
+);
+
+/** Replaces an instance that has ended. Input keeps arriving while none is running. */
+async function restart(run: Run, trap?: Trap): Promise<void> {
+  await trap?.drop();
+  await run.input.releaseDuringFault();
+  await run.restart();
+}
+
+/** Starts a rebalance of each group. The result settles when the extra member has left again. */
+async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown[]> }> {
+  await run.act('another member joins the group, and leaves');
+  await run.input.releaseDuringFault();
+  // The application may be killed, or be too busy to take part.
+  const failed = tolerate('REQUEST_TIMED_OUT', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'GROUP_ID_NOT_FOUND');
+  const done = Promise.all(
+    Array.from(run.history.joinedGroups, (group) =>
+      run.broker.call('POST', route`/groups/${group}/rebalance`, { timeoutMs: 2 * NOTICE_MS }).catch(failed),
+    ),
+  );
+  // The caller awaits it later, unless the run is interrupted.
+  done.catch(() => {});
+  return { done };
+}
+
+const moveLeaderInCluster = atMoment(HOLD, async (run, trap, { targets: [target] }) => {
+  const path = route`/topics/${target!.topic!}/partitions/0/leader`;
+  const { nodeId } = await run.broker.call<{ nodeId: number }>('GET', path);
+  await run.act(`broker ${nodeId} restarts`, 'response-lost');
+  await run.input.releaseDuringFault();
+  await Promise.all([run.broker.call('POST', `/brokers/${nodeId}/restart`), trap.remove()]);
+});
+
+/** A leader that is replaced while it waits for its followers responds like this, although they have the records. */
+const moveLeaderOfOneBroker = atMoment({ error: 'NOT_LEADER_OR_FOLLOWER' }, async (run, trap) => {
+  await trap.remove();
+  await run.act('the leader changed after writing the records, and responded NOT_LEADER_OR_FOLLOWER', 'response-lost');
+  await run.input.releaseDuringFault();
+});
+
+export const INJECT: Readonly<Record<FaultName, Inject>> = {
+  kill: (run, trial, reference) =>
+    (trial.moment === 'after-commit' && HAS_SIGNALS ? killAfterCommit : kill)(run, trial, reference),
+
+  terminate: atMoment(HOLD_ALL, async (run, trap) => {
+    await run.act('SIGTERM', 'terminated');
+    const { offsets } = run.history;
+    const before = new Map(offsets);
+    run.app.signal('SIGTERM');
+    await run.until(IN_FLIGHT_MS);
+    if ([...offsets].some(([key, offset]) => before.get(key) !== offset)) await run.until(EXITING_MS);
+    // Output that is still in flight when its producer exits may never arrive.
+    if (run.app.exit === undefined) await trap.remove();
+    await run.app.kill(GRACE_MS);
+    await run.act(`the application ${endOf(run.app)}`);
+    await restart(run, trap);
+  }),
+
+  'hold-output': atMoment(HOLD_ALL, async (run, trap, _trial, reference) => {
+    await run.act('the broker stops responding to Produce');
+    await endure(run, holdMs(run, reference), reference);
+    await killAndRestart(run, trap);
+  }),
+
+  // Clients retry NOT_ENOUGH_REPLICAS for minutes before a send fails. This error fails it at once, and unlike
+  // MESSAGE_TOO_LARGE, it is no reason to drop the record.
+  'refuse-writes': atMoment({ error: 'UNKNOWN_SERVER_ERROR', count: FOREVER }, async (run, trap, _trial, reference) => {
+    await endure(run, run.setup.outageMs / 2, reference);
+    await trap.remove();
+    await run.act('the broker accepts writes again');
+  }),
+
+  // An application that commits only after a successful send skips a failed record with its next commit.
+  'refuse-once': atMoment({ error: 'UNKNOWN_SERVER_ERROR' }, async (run, trap) => {
+    await trap.remove();
+    await run.act('the broker refused one write');
+    await run.input.releaseDuringFault();
+  }),
+
+  'lose-response': atMoment({ disconnect: true }, async (run, trap) => {
+    await trap.remove();
+    await run.act('the connection was closed before a response', 'response-lost');
+    await run.input.releaseDuringFault();
+  }),
+
+  'move-leader': (run, ...rest) =>
+    (run.setup.flags.brokers === undefined ? moveLeaderOfOneBroker : moveLeaderInCluster)(run, ...rest),
+
+  rebalance: atMoment(HOLD_ALL, async (run, trap) => {
+    const { done } = await rebalanceGroups(run);
+    await run.until(NOTICE_MS);
+    await trap.remove();
+    for (const failure of await done) {
+      if (failure instanceof KafkaError) run.notes.push(`the rebalance may not have happened: ${failure.message}`);
+    }
+  }),
+
+  'kill-in-rebalance': atMoment(HOLD_ALL, async (run, trap) => {
+    // A member rejoins after it has revoked its partitions. Only the classic protocol has a request for that.
+    const rejoin = await Trap.set(run, [{ api: 'JoinGroup', barrier: true }]);
+    const { done } = await rebalanceGroups(run);
+    if (!(await run.until(NOTICE_MS, rejoin.hasFired)) && run.history.apis.has('JoinGroup')) {
+      await trap.remove();
+      await run.until(NOTICE_MS, rejoin.hasFired);
+    }
+    await run.app.kill();
+    await run.act('SIGKILL');
+    for (const each of [trap, rejoin]) await each.drop();
+    await run.expire();
+    await done;
+    await restart(run);
+  }),
+
+  pause: atMoment(HOLD, pause, 'SIGSTOP'),
+
+  'broker-down': atMoment(HOLD_ALL, (run, trap) =>
+    withoutBroker(run, async () => {
+      await trap.drop();
+      await run.input.releaseDuringFault();
+      await run.until(run.setup.outageMs);
+    }),
+  ),
+
+  'broker-late': (run, _trial, { startupMs }) =>
+    withoutBroker(run, async () => {
+      await run.start();
+      run.input.sendFirstRequest();
+      await run.until(startupMs + run.setup.outageMs / 2);
+    }),
+
+  'dependency-down': amidInput(async (run, reference) => {
+    const { dependencies } = run.network;
+    await run.act('the dependency is down', 'dependency-down');
+    for (const proxy of dependencies) await proxy.close();
+    await endure(run, run.setup.outageMs / 2, reference);
+    await run.act('the dependency is up');
+    for (const proxy of dependencies) await proxy.open();
+  }),
+
+  'hold-dependency': amidInput(async (run, reference) => {
+    const { dependencies } = run.network;
+    await run.act('the dependency stops responding');
+    for (const proxy of dependencies) proxy.blackHole();
+    await endure(run, holdMs(run, reference), reference);
+    await run.app.kill();
+    await run.act('SIGKILL');
+    for (const proxy of dependencies) await proxy.close().then(() => proxy.open());
+    await restart(run);
+  }),
+
+  malformed: badRecord('{"truncated'),
+  tombstone: badRecord(null),
+};
+
+async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference): Promise<string | undefined> {
+  const zombie = run.app;
+  await run.act('SIGSTOP; its sessions time out, and a second instance starts', 'two-instances');
+  // By default, a session times out before a transaction does, so fencing the zombie is up to the application. The
+  // exception is a transaction that the second instance would have to wait for.
+  const inputs = reference.profile.steps.filter(({ step }) => step === 'fetch');
+  await run.expire(({ topics, hasOffsets }) => hasOffsets || inputs.some(({ topic }) => topics.has(topic!)));
+  // Only requests that the first instance has already sent may stay held.
+  await trap.disarm();
+  await run.start(2);
+  await run.input.releaseDuringFault();
+  const second = run.app;
+  // Requests are not awaited, because they go to the paused instance. The second may also be waiting for its locks.
+  const hasFinished = async (quietMs: number): Promise<boolean> =>
+    run.isReady && run.quietMs >= quietMs && (run.stalledMs >= run.idleMs || (await run.backlog()) === undefined);
+  const ending = await run.wait(() => hasFinished(run.setup.settleMs));
+  if (ending !== 'done' && !(second.exit === 0 && reference.exits)) {
+    const why = ending === 'exited' ? endOf(second) : 'did not finish';
+    return `a second instance ${why}; use CHAOS_INSTANCE to give it its own ports and directories`;
+  }
+  await run.act('SIGCONT');
+  zombie.signal('SIGCONT');
+  await trap.remove();
+  await waitAtMost(run.setup.clock, run.setup.settleMs, zombie.ended);
+  // The second instance may have an outbox of its own to empty.
+  if (hasDatabase(run.setup.flags)) await run.wait(() => hasFinished(1.5 * reference.longestSilenceMs));
+  await run.act('the second instance shuts down');
+  second.signal('SIGTERM');
+  await second.kill(GRACE_MS);
+  await run.expire();
+  run.returnTo(zombie);
+  return undefined;
+}

@@ -1,0 +1,106 @@
+/** The input of one run, released in three waves: before, during and after the fault. */
+import type { Json } from '../../../protocol/json.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { ChaosFlags } from '../options.ts';
+import { route, type TestBroker } from '../run/test-broker.ts';
+import { badRecords, type InputRecord, inWaves } from './records.ts';
+import type { Requests } from './requests.ts';
+
+const DEFAULT_REQUESTS = 8;
+
+export interface Wave {
+  readonly records: readonly InputRecord[];
+  readonly requests: readonly number[];
+}
+
+/** The requests after the first, which is sent on its own to find out when the application is up. */
+export function laterRequests({ drive, requests = DEFAULT_REQUESTS }: ChaosFlags): number[] {
+  return drive === undefined ? [] : Array.from({ length: requests - 1 }, (_, index) => index + 2);
+}
+
+export function wavesOf(records: readonly InputRecord[], requests: readonly number[]): Wave[] {
+  return inWaves(records).map((part, index) => ({ records: part, requests: inWaves(requests)[index]! }));
+}
+
+interface InputHost {
+  readonly broker: TestBroker;
+  readonly clock: Clock;
+  readonly requests: Requests;
+  onRelease(): void;
+}
+
+export class Input {
+  /** False if the application finds its own input, as in a table or a file. */
+  readonly isVisible: boolean;
+  /** Whether all input is there when the application starts. */
+  readonly isUpfront: boolean;
+  readonly isDriven: boolean;
+  readonly partitions: ReadonlySet<string>;
+  /** The offset after the last released record, by partition name. */
+  readonly endOffsets = new Map<string, number>();
+  readonly #host: InputHost;
+  #waves: Wave[];
+  #timestamp: number | undefined;
+  #hasReleasedDuringFault = false;
+
+  /** @param isBatch whether the application exits when it finds no more input */
+  constructor(waves: readonly Wave[], isBatch: boolean, host: InputHost) {
+    this.#waves = waves.filter(({ records, requests }) => records.length + requests.length > 0);
+    this.#host = host;
+    this.isVisible = this.#waves.length > 0;
+    this.isUpfront = isBatch || !this.isVisible;
+    this.isDriven = waves.some(({ requests }) => requests.length > 0);
+    this.partitions = new Set(waves.flatMap(({ records }) => records.map(partitionName)));
+  }
+
+  get wavesLeft(): number {
+    return this.#waves.length;
+  }
+
+  get hasMore(): boolean {
+    return this.#waves.length > 0;
+  }
+
+  /** Puts a record with this value between the others of each topic. */
+  insertRecord(value: Json): void {
+    const bad = badRecords(
+      this.#waves.flatMap(({ records }) => records),
+      value,
+    );
+    this.#waves = this.#waves.map(({ records, requests }) => ({
+      records: records.flatMap((record) => (bad.has(record) ? [bad.get(record)!, record] : record)),
+      requests,
+    }));
+  }
+
+  sendFirstRequest(): void {
+    if (this.isDriven) this.#host.requests.send([1]);
+  }
+
+  /** Writes the records of the next wave, and starts its requests. */
+  async release(): Promise<void> {
+    const { broker, clock, requests, onRelease } = this.#host;
+    const wave = this.#waves.shift();
+    if (wave === undefined) return;
+    // With one timestamp for all waves, a fault cannot move a record into another window.
+    this.#timestamp ??= clock.now();
+    for (const [topic, ofTopic] of groupBy(wave.records, ({ topic }) => topic)) {
+      const records = ofTopic.map(({ topic: _, timestamp = this.#timestamp, ...rest }) => ({ ...rest, timestamp }));
+      type Written = { records: { partition: number; offset: number }[] };
+      const written = await broker.call<Written>('POST', route`/topics/${topic}/records`, { records });
+      for (const { partition, offset } of written.records) {
+        this.endOffsets.set(partitionName({ topic, partition }), offset + 1);
+      }
+    }
+    requests.send(wave.requests);
+    onRelease();
+  }
+
+  /** Only the first call releases a wave, so that a fault with several stages leaves one for afterwards. */
+  async releaseDuringFault(): Promise<void> {
+    if (!this.#hasReleasedDuringFault) await this.release();
+    this.#hasReleasedDuringFault = true;
+  }
+}

@@ -1,0 +1,85 @@
+/** Turns the records of the init file into a sequence that can be released in parts. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Json } from '../../../protocol/json.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
+import type { InitState, InitTopic } from '../../services/init/init-state.ts';
+import type { Setup } from '../options.ts';
+import { route, type TestBroker } from '../run/test-broker.ts';
+
+export interface InputRecord extends TopicPartition {
+  readonly key: { readonly base64: string } | null;
+  readonly value: Json;
+  readonly headers: Readonly<Record<string, Json>>;
+  /** Undefined unless the file declares timestamps for the topic. */
+  readonly timestamp: number | undefined;
+}
+
+export interface Workload {
+  /** What exists before the application starts. */
+  readonly init: InitState;
+  /** Topic by topic, as declared. The partitions of a topic alternate. */
+  readonly records: readonly InputRecord[];
+}
+
+/** Lets a broker validate, encode and partition the records. */
+export async function loadWorkload({ init, flags, launchBroker }: Setup): Promise<Workload> {
+  const { topics = [] } = init;
+  const filled = topics.filter(({ records = [] }) => records.length > 0);
+  // Next to other input, a compacted topic is a lookup table, which an application may load only when it starts.
+  const events = filled.filter(({ configs }) => !String(configs?.['cleanup.policy']).includes('compact'));
+  const inputs = events.length > 0 || flags.drive !== undefined ? events : filled;
+  const broker = await launchBroker({ ...flags, port: 0 }, init);
+  try {
+    const records = await Promise.all(inputs.map((topic) => readBack(broker, topic)));
+    const emptied = topics.map((topic) => (inputs.includes(topic) ? { ...topic, records: [] } : topic));
+    return { init: { ...init, topics: emptied }, records: records.flat() };
+  } finally {
+    await broker.stop();
+  }
+}
+
+async function readBack(broker: TestBroker, { name, records: declared = [] }: InitTopic): Promise<InputRecord[]> {
+  type Stored = { records: (InputRecord & { offset: number })[] };
+  const { records } = await broker.call<Stored>('GET', route`/topics/${name}/records?format=base64`);
+  const hasTimes = declared.some(({ timestamp }) => timestamp !== undefined);
+  return records
+    .sort((a, b) => a.offset - b.offset)
+    .map(({ topic, partition, key, value, headers, timestamp }) => {
+      return { topic, partition, key, value, headers, timestamp: hasTimes ? timestamp : undefined };
+    });
+}
+
+/** Splits input into the parts for before, during and after a fault. The first gets half, so that it forms a batch. */
+export function inWaves<T>(operations: readonly T[]): T[][] {
+  const { length } = operations;
+  const quarter = Math.max(1, Math.floor((length + 1) / 4));
+  const first = Math.max(1, length - 2 * quarter);
+  return [operations.slice(0, first), operations.slice(first, first + quarter), operations.slice(first + quarter)];
+}
+
+/**
+ * For each topic, a record with the given value, by the record that it goes in front of. Its key is new, and it has
+ * only the headers that all records share, so that it neither deletes nor duplicates a good one.
+ */
+export function badRecords(records: readonly InputRecord[], value: Json): Map<InputRecord, InputRecord> {
+  const entries = Array.from(groupBy(records, ({ topic }) => topic).values(), (all) => {
+    const [largest = []] = [...groupBy(all, partitionName).values()].sort((a, b) => b.length - a.length);
+    const next = largest[1] ?? largest[0]!;
+    const shared = Object.entries(next.headers).filter(([name, each]) =>
+      all.every(({ headers }) => isDeepStrictEqual(headers[name], each)),
+    );
+    return [next, { ...next, key: unusedKey(next, records), value, headers: Object.fromEntries(shared) }] as const;
+  });
+  return new Map(entries);
+}
+
+/** Changing the last letter or digit to another digit keeps most key formats valid. */
+function unusedKey({ key }: InputRecord, records: readonly InputRecord[]): InputRecord['key'] {
+  if (key === null) return null;
+  const text = Buffer.from(key.base64, 'base64').toString('latin1');
+  for (let number = 9; ; number++) {
+    const base64 = Buffer.from(text.replace(/[^"}]?(?=["}]*$)/, String(number)), 'latin1').toString('base64');
+    if (records.every((other) => other.key?.base64 !== base64)) return { base64 };
+  }
+}

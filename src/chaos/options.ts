@@ -1,0 +1,109 @@
+import type { Clock } from '../common/platform/clock.ts';
+import type { InitState } from '../services/init/init-state.ts';
+import type { TestBroker } from './run/test-broker.ts';
+
+export const CONFIG_FILE = 'samsa-chaos.yaml';
+
+/** The kinds of problems that the checkers report, and that `--accept` takes. */
+export const PROBLEMS = [
+  'lost',
+  'changed',
+  'duplicated',
+  'repeated',
+  'stale',
+  'reordered',
+  'partial',
+  'stuck',
+  'bad-record',
+  'check-failed',
+] as const;
+
+export type Problem = (typeof PROBLEMS)[number];
+
+/** A program and its arguments, or a line for the shell. */
+export type CommandLine = readonly string[] | string;
+
+/** The options of `samsa chaos`, from flags or from its file. Times are in milliseconds. */
+export interface ChaosFlags {
+  readonly config?: string;
+  readonly before?: string;
+  readonly liveness?: string;
+  readonly signal?: string;
+  /** Each is `PORT:HOST:PORT`. */
+  readonly proxy?: readonly string[];
+  readonly init?: string;
+  readonly drive?: string;
+  readonly requests?: number;
+  readonly host?: string;
+  readonly port?: number;
+  readonly set?: readonly string[];
+  readonly brokers?: number;
+  readonly state?: string;
+  readonly check?: string;
+  readonly output?: readonly string[];
+  readonly ignore?: readonly string[];
+  readonly exactlyOnce?: boolean;
+  readonly strict?: boolean;
+  /** Each is `PROBLEM` or `PROBLEM:FAULT`. */
+  readonly accept?: readonly string[];
+  readonly runs?: number;
+  readonly replay?: string;
+  readonly keepGoing?: boolean;
+  readonly outage?: number;
+  readonly settle?: number;
+  readonly timeout?: number;
+  readonly json?: boolean;
+  readonly junit?: string;
+  readonly verbose?: boolean;
+}
+
+/** The command line, merged with the file. */
+export interface Config {
+  /** One for each service of the application. */
+  readonly commands: readonly CommandLine[];
+  readonly flags: ChaosFlags;
+  readonly init: InitState;
+  /** The working directory of all commands. */
+  readonly directory: string;
+}
+
+/** What all runs share. */
+export interface Setup extends Config {
+  readonly env: NodeJS.ProcessEnv;
+  readonly clock: Clock;
+  /** Aborted when the user interrupts the command. */
+  readonly signal: AbortSignal;
+  readonly outageMs: number;
+  readonly settleMs: number;
+  readonly timeoutMs: number;
+  /** Rejects with an `UntestableError` if the options or the initial state are invalid. */
+  readonly launchBroker: (
+    options: Pick<ChaosFlags, 'port' | 'set' | 'brokers'>,
+    init: InitState,
+  ) => Promise<TestBroker>;
+  /** Receives the output of the application and of the shell commands. */
+  readonly onOutput: (text: string) => void;
+}
+
+/** Whether the options show that the application keeps data outside Kafka. */
+export function hasDatabase({ before, state, check, proxy }: ChaosFlags): boolean {
+  return (before ?? state ?? check ?? proxy) !== undefined;
+}
+
+/** Formats lines that the user can copy into the file. */
+export function linesToAdd(...lines: readonly string[]): string {
+  return [`Add to ${CONFIG_FILE}:`, '', ...lines].join('\n');
+}
+
+/** The application cannot be tested. The message says why, and what to do. */
+export class UntestableError extends Error {
+  override readonly name = 'UntestableError';
+  readonly code = 'UNTESTABLE';
+  /** The last lines that the application printed. */
+  readonly log: readonly string[];
+
+  constructor(message: string, log: readonly string[] = []) {
+    super(message);
+    this.log = log;
+  }
+}

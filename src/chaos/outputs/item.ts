@@ -1,0 +1,127 @@
+/** The one shape that all outputs share: a record of a topic, or a row that `--state` printed. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Json } from '../../../protocol/json.ts';
+import { count } from '../../common/collections/wording.ts';
+
+/** Takes the place of the topic for a row. No topic can have this name. */
+export const STATE = '(state)';
+
+/** Binary data is `{base64}`. A row has only a value. */
+export interface Item {
+  readonly topic: string;
+  readonly key: Json;
+  readonly value: Json;
+  readonly headers: Readonly<Record<string, Json>>;
+  /** The position is never compared, because it may differ between correct runs. */
+  readonly partition?: number;
+  readonly offset?: number;
+  /** In the reference, the driven request that caused it. */
+  readonly request?: number;
+}
+
+/** The items of each output. Those of one key are in the order in which they were written. */
+export type Outputs = ReadonlyMap<string, readonly Item[]>;
+
+/** A path as `--ignore` takes it, and the value there as JSON. The elements of an array share its path. */
+export type Field = readonly [path: string, json: string];
+
+export function isRow({ topic }: Item): boolean {
+  return topic === STATE;
+}
+
+/** The rows in the output of `--state`: the elements of the lists in a JSON document, or else its lines. */
+export function rowsOf(text: string): Item[] {
+  const document = parse(text);
+  const elements = (value: unknown): unknown[] => {
+    if (Array.isArray(value)) return value;
+    const entries = Object.entries(Object(value));
+    const lists = entries.filter(([, inner]) => hasList(inner));
+    const rest = entries.filter((entry) => !lists.includes(entry));
+    return [...lists.flatMap(([, inner]) => elements(inner)), ...(rest.length > 0 ? [Object.fromEntries(rest)] : [])];
+  };
+  // An API may print one object per line, and that must mean the same when there is only one.
+  const lines = text.split('\n').flatMap((line) => {
+    const object = parse(line);
+    // The frame and footer of a table are not rows.
+    return object === undefined ? (/^[-+\s]*$|^\(\d+ rows?\)/.test(line) ? [] : [line.trim()]) : elements(object);
+  });
+  return (document === undefined ? lines : elements(document)).map((row) => ({
+    topic: STATE,
+    key: null,
+    value: typeof row === 'string' ? row : JSON.stringify(row),
+    headers: {},
+  }));
+}
+
+function hasList(value: unknown): boolean {
+  return Array.isArray(value) || (typeof value === 'object' && value !== null && Object.values(value).some(hasList));
+}
+
+/** The fields of an item, sorted by path. JSON is parsed wherever it occurs. The columns of a row count from 1. */
+export function fieldsOf(item: Item): Field[] {
+  const fields: Field[] = [];
+  const add = (path: string, given: unknown): void => {
+    const value = parse(given) ?? given;
+    const entries = typeof value === 'object' && value !== null && !('base64' in value) ? Object.entries(value) : [];
+    if (entries.length === 0) fields.push([path, JSON.stringify(value)]);
+    for (const [name, inner] of entries) add(Array.isArray(value) ? path : `${path}.${name}`, inner);
+  };
+  if (isRow(item)) add('state', parse(item.value) ?? columnsOf(String(item.value)));
+  else for (const part of ['key', 'value'] as const) add(part, item[part]);
+  for (const [name, value] of Object.entries(item.headers)) add(`headers.${name}`, value);
+  return fields.sort(([a], [b]) => Number(a > b) - Number(a < b));
+}
+
+function columnsOf(line: string): object {
+  const separator = ['\t', '|', ','].find((each) => line.includes(each)) ?? / +/;
+  return Object.fromEntries(line.split(separator).map((column, index) => [index + 1, column.trim()]));
+}
+
+/** Parses a JSON object or array. Long numbers become strings, so that they are not rounded. */
+function parse(text: unknown): object | undefined {
+  if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) return undefined;
+  const exact = (token: string): string => (token.length > 15 && !token.startsWith('"') ? `"${token}"` : token);
+  try {
+    return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, exact));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether `path` is one of `parts`, or lies inside one. */
+export function isWithin(path: string, parts: readonly string[]): boolean {
+  return parts.some((part) => `${path}.`.startsWith(`${part}.`));
+}
+
+/** Equal for items that differ only in the ignored parts. */
+export function identityOf(item: Item, ignored: readonly string[] = []): string {
+  return JSON.stringify(fieldsOf(item).filter(([path]) => !isWithin(path, ignored)));
+}
+
+export function keyOf({ key }: Item): string {
+  return JSON.stringify(key);
+}
+
+/** For example `2 records and 1 row`. */
+export function countItems(items: readonly Item[]): string {
+  const rows = items.filter(isRow).length;
+  const counts = Object.entries({ record: items.length - rows, row: rows });
+  return counts.flatMap(([noun, number]) => (number > 0 ? count(number, noun) : [])).join(' and ');
+}
+
+/** @param others the items that this one is contrasted with; its headers are shown if nothing else differs */
+export function describeItem(item: Item, others: readonly Item[] = []): string {
+  const { topic, key, value, headers, request } = item;
+  const shown = (part: Json): string => {
+    const text = typeof part === 'string' ? part : JSON.stringify(part);
+    return text.length > 200 ? `${text.slice(0, 200)}…` : text;
+  };
+  const hasTwin = others.some((other) => isDeepStrictEqual([other.topic, other.key, other.value], [topic, key, value]));
+  return [
+    `${isRow(item) ? 'row' : topic}: `,
+    key === null ? '' : `${shown(key)} = `,
+    shown(value),
+    hasTwin ? ` with headers ${shown(headers)}` : '',
+    request === undefined ? '' : ` (request ${request})`,
+  ].join('');
+}

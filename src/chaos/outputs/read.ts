@@ -1,0 +1,58 @@
+/** Reads the outputs of a run: its committed records, and the rows of `--state`. */
+import type { Json } from '../../../protocol/json.ts';
+import type { ProcessTree } from '../run/process-tree.ts';
+import type { Run } from '../run/run.ts';
+import { route } from '../run/test-broker.ts';
+import { type Item, type Outputs, rowsOf, STATE } from './item.ts';
+
+export interface Reading {
+  /** Every topic that the application has read or written, and the state. */
+  readonly outputs: Outputs;
+  /** The `--state` command, if it failed. */
+  readonly stateFailure: ProcessTree | undefined;
+}
+
+/** A change of the state counts as progress, because the broker cannot see that work. */
+export async function readOutputs(run: Run): Promise<Reading> {
+  const { state } = run.setup.flags;
+  const printed = state === undefined ? undefined : await run.shell(state);
+  const outputs = await readTopics(run);
+  if (printed?.exit !== 0) return { outputs, stateFailure: printed };
+  const rows = rowsOf(printed.stdout);
+  run.observeState(JSON.stringify(rows.map(({ value }) => value).sort()));
+  return { outputs: outputs.set(STATE, rows), stateFailure: undefined };
+}
+
+/** Keys and values in a format of the schema registry are returned as JSON text, so that their fields can be compared. */
+export async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
+  const { broker, history } = run;
+  const found = new Map<string, readonly Item[]>();
+  for (const topic of new Set([...history.writtenTopics, ...history.readTopics])) {
+    const stored = await broker.call<{ records: Required<Item>[] }>('GET', route`/topics/${topic}/records`);
+    const isEncoded = broker.ready.httpUrl !== null && stored.records.some(mayHaveSchema);
+    const records = isEncoded ? await run.unobserved(() => readDecoded(run, topic)) : stored.records;
+    found.set(
+      topic,
+      records.map(({ key, value, headers, partition, offset }) => ({ topic, key, value, headers, partition, offset })),
+    );
+  }
+  return found;
+}
+
+/** The schema is named in a header, or after a first byte of zero. */
+function mayHaveSchema({ key, value, headers }: Item): boolean {
+  const startsWithZero = (part: Json): boolean => /^"\\u0000|^{"base64":"A[A-P]/.test(JSON.stringify(part));
+  return [key, value].some(startsWithZero) || Object.keys(headers).some((name) => name.endsWith('_schema_id'));
+}
+
+async function readDecoded({ broker }: Run, topic: string): Promise<Required<Item>[]> {
+  type Page = { messages: Required<Item>[]; next: { offset: string }; more: boolean };
+  const records: Required<Item>[] = [];
+  for (let offset = 'earliest'; ; ) {
+    const query = new URLSearchParams({ topic, offset, decode: 'true', isolation: 'read_committed', wait: '0' });
+    const { messages, next, more } = await broker.call<Page>('GET', `${broker.ready.httpUrl}/consume?${query}`);
+    records.push(...messages);
+    if (!more || next.offset === offset) return records;
+    offset = next.offset;
+  }
+}

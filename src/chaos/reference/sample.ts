@@ -1,0 +1,213 @@
+/** Runs the application once without faults, and records what it does. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { InitTopic } from '../../services/init/init-state.ts';
+import type { Wave } from '../input/input.ts';
+import { type Setup, UntestableError } from '../options.ts';
+import { type Outputs, STATE } from '../outputs/item.ts';
+import { type Reading, readOutputs, readTopics } from '../outputs/read.ts';
+import type { History, StepCount } from '../run/history.ts';
+import { type Ending, type Expectation, failureOf, Run } from '../run/run.ts';
+import { route } from '../run/test-broker.ts';
+import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
+
+/** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
+const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
+/** The same for Quix Streams. */
+const QUIX_TOPIC = /^(changelog|repartition)__/;
+/** A group member may be silent for this long before it commits. Kafka Streams commits every 30 s by default. */
+const MAX_COMMIT_INTERVAL_MS = 35_000;
+
+export interface Sample {
+  /** What the next run can expect. */
+  readonly expectation: Expectation;
+  readonly history: History;
+  /** The requests at which a fault can strike. Those of the start and the shutdown are not among them. */
+  readonly steps: readonly StepCount[];
+  /** The groups that committed while it ran. */
+  readonly groups: readonly string[];
+  /** Whether the application ended by itself. */
+  readonly exits: boolean;
+  /** The time from its first input to its last progress. */
+  readonly workMs: number;
+  readonly outputs: Outputs;
+  /** The outputs before each wave. */
+  readonly snapshots: readonly Outputs[];
+  readonly compactedTopics: readonly string[];
+}
+
+export interface Sampling {
+  readonly expectation: Expectation;
+  readonly waves: readonly Wave[];
+  readonly earlier?: Sample;
+  /** Whether the outputs have all that the input so far should cause. If given, each wave waits for that. */
+  readonly isComplete?: (outputs: Outputs, snapshots: readonly Outputs[]) => boolean;
+}
+
+/** Rejects with an `UntestableError` unless the application processes the input, and the user's commands succeed. */
+export async function takeSample(setup: Setup, sampling: Sampling): Promise<Sample> {
+  const { expectation, waves, earlier } = sampling;
+  const isRepeated = earlier !== undefined;
+  const result = await Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
+    const { history, input } = run;
+    const watch = isRepeated ? () => {} : watchStart(run);
+    const snapshots: Outputs[] = input.isUpfront ? [(await readOutputs(run)).outputs] : [];
+    const isUp = await run.warmUp(watch);
+    if (!input.isUpfront) history.steps.clear();
+    const isReady = (): boolean => {
+      watch();
+      return run.isReady;
+    };
+    let ending: Ending = isUp ? await run.wait(isReady) : 'stalled';
+    const startedMs = setup.clock.monotonic();
+    if (ending === 'done') ending = await feed(run, sampling, snapshots);
+    const exits = run.app.exit === 0;
+    const isEarlyExit = exits && !input.isUpfront && !input.isDriven && (input.hasMore || run.unfetched !== undefined);
+    if (isEarlyExit) return { ...expectation, isBatch: true };
+    const hasFailedRequest = run.requests.acknowledged.length < run.requests.outcomes.size;
+    if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest)
+      throw notWorking(run, ending, isRepeated);
+    // A consumer that starts at the latest offset was not ready in time. The next run knows what to wait for.
+    if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
+    const workMs = setup.clock.monotonic() - run.stalledMs - startedMs;
+    return { ...(await conclude(run, expectation, isRepeated)), history, exits, workMs, snapshots };
+  });
+  return 'outputs' in result ? result : takeSample(setup, { ...sampling, expectation: result });
+}
+
+/** Releases all input, and waits until the application has finished. */
+async function feed(run: Run, { earlier, isComplete }: Sampling, snapshots: Outputs[]): Promise<Ending> {
+  const { input, history, setup } = run;
+  let readMs = Number.NEGATIVE_INFINITY;
+  const settlesWith = async (isEnough: (outputs: Outputs) => boolean): Promise<boolean> => {
+    if (run.requests.current !== undefined || setup.clock.monotonic() - readMs < setup.settleMs / 2) return false;
+    const { outputs } = await readOutputs(run);
+    readMs = setup.clock.monotonic();
+    return run.isIdle || (run.quietMs >= setup.settleMs && isEnough(outputs));
+  };
+  while (input.hasMore) {
+    const ending = await run.wait(() =>
+      isComplete === undefined ? run.hasTakenInput() : settlesWith((outputs) => isComplete(outputs, snapshots)),
+    );
+    if (ending !== 'done') return ending;
+    snapshots.push((await readOutputs(run)).outputs);
+    await input.release();
+  }
+  // Only a long silence shows that the first run has finished. Later ones know how much output to expect.
+  const isAsEarlier = (outputs: Outputs): boolean =>
+    earlier?.exits === false &&
+    (isComplete?.(outputs, snapshots) ?? true) &&
+    (setup.flags.check === undefined || earlier.outputs.size > 0) &&
+    [...earlier.outputs].every(([topic, { length }]) => (outputs.get(topic)?.length ?? 0) >= length);
+  return run.wait(
+    async () => {
+      if (!(await settlesWith(isAsEarlier))) return false;
+      if (!history.hasRecords || run.stalledMs >= MAX_COMMIT_INTERVAL_MS) return true;
+      const groups = earlier?.groups.length ?? Math.min(history.joinedGroups.size, 1);
+      return history.committingGroups.size >= groups && (await run.backlog()) === undefined;
+    },
+    Math.max(run.timeoutMs, 2 * MAX_COMMIT_INTERVAL_MS),
+  );
+}
+
+async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
+  const { history, setup } = run;
+  const steps = Array.from(history.steps.values(), (counted) => ({ ...counted }));
+  const groups = [...history.committingGroups];
+  const { longestSilenceMs } = run;
+  const reading = await readOutputs(run);
+  await checkUserCommands(run, reading, isRepeated);
+  const nothingToCompare = noOutput(run, isRepeated);
+  await run.stop();
+  const backlog = groups.length > 0 ? await run.backlog() : undefined;
+  if (backlog !== undefined) {
+    const advice = `It must commit the offset after the last record. ${CRASH_ADVICE} If it is just slow, raise --settle.`;
+    throw new UntestableError(`the application stopped making progress: ${backlog}. ${advice}`, run.log);
+  }
+  const written = [...history.writtenTopics];
+  const { output: topics = written.filter((topic) => !isOfStreams(topic, history)), check } = setup.flags;
+  const unwritten = topics.find((topic) => !written.includes(topic));
+  if (unwritten !== undefined) {
+    throw new UntestableError(`the application wrote nothing to --output ${unwritten}`, run.log);
+  }
+  if (topics.length === 0 && check === undefined && !reading.outputs.get(STATE)?.length) throw nothingToCompare;
+  if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog')))
+    history.traits.add('state-store');
+  // Some applications flush only when they shut down.
+  const all = [...reading.outputs, ...(await readTopics(run))];
+  return {
+    expectation: await learn(run, expected, longestSilenceMs),
+    steps,
+    groups,
+    outputs: new Map(all.filter(([topic]) => topic === STATE || topics.includes(topic))),
+    compactedTopics: await compactedTopics(run, topics),
+  };
+}
+
+async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated: boolean): Promise<void> {
+  const { check, liveness, proxy = [] } = run.setup.flags;
+  const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
+  if (check !== undefined && isRepeated) await run.wait(async () => run.isIdle || (await passes(check)));
+  const results = {
+    '--state': stateFailure,
+    '--check': check === undefined ? undefined : await run.shell(check),
+    '--liveness': liveness === undefined || run.app.exit !== undefined ? undefined : await run.shell(liveness),
+  };
+  for (const [flag, result] of Object.entries(results)) {
+    if (result === undefined || result.exit === 0) continue;
+    const advice = isRepeated ? RESET_ADVICE : 'Correct it, or raise --settle if the application had not finished.';
+    throw new UntestableError(`${failureOf(flag, result, ' after a run without faults.')}\n${advice}`, run.log);
+  }
+  const unused = proxy.find((_, index) => run.network.dependencies[index]!.accepted === 0);
+  if (unused !== undefined) {
+    throw new UntestableError(`nothing connected to --proxy ${unused}. Point the application at its first port.`);
+  }
+}
+
+/**
+ * Later runs start as in production: the topics that the application reads exist, and its groups have committed offsets.
+ * Otherwise a group that starts at the latest offset would lose records in any fault before its very first commit.
+ */
+async function learn(run: Run, expected: Expectation, longestSilenceMs = run.longestSilenceMs): Promise<Expectation> {
+  const { history, broker, app } = run;
+  const { topics: declared = [] } = expected.init;
+  const read = [...history.readTopics].filter((topic) => !isOfStreams(topic, history));
+  const compacted = await compactedTopics(run, read);
+  const created: InitTopic[] = [];
+  for (const name of read.filter((topic) => !declared.some((each) => each.name === topic))) {
+    const { partitions } = await broker.call<{ partitions: unknown[] }>('GET', route`/topics/${name}`);
+    const configs = { 'cleanup.policy': compacted.includes(name) ? 'compact' : 'delete' } as const;
+    created.push({ name, partitions: partitions.length, configs });
+  }
+  const subscriptions = [...history.subscriptions].flatMap(([key, each]) => {
+    // A retry topic has no records without a fault, so there was nothing to commit.
+    const isEmpty = history.committingGroups.size > 0 && history.positions.get(partitionName(each)) === 0;
+    return read.includes(each.topic) && (history.offsets.has(key) || isEmpty) ? each : [];
+  });
+  return {
+    ...expected,
+    init: { ...expected.init, topics: [...declared, ...created] },
+    subscriptions,
+    partitions: [...history.positions.keys()].filter((name) => read.includes(name.replace(/-\d+$/, ''))),
+    startupMs: Math.max(expected.startupMs, app.startupMs ?? 0),
+    longestSilenceMs: Math.max(expected.longestSilenceMs, longestSilenceMs),
+  };
+}
+
+function isOfStreams(topic: string, { joinedGroups }: History): boolean {
+  const isOfGroup = (group: string) =>
+    topic.startsWith(`${group}-`) && STREAMS_TOPIC.test(topic.slice(group.length + 1));
+  return QUIX_TOPIC.test(topic) || [...joinedGroups].some(isOfGroup);
+}
+
+async function compactedTopics({ broker }: Run, topics: readonly string[]): Promise<string[]> {
+  const resources = topics.map((resourceName) => ({
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName,
+    configurationKeys: ['cleanup.policy'],
+  }));
+  type Described = { results: { resourceName: string; configs: { value: string }[] }[] };
+  const request = { api: 'DescribeConfigs', version: 4, body: { resources } };
+  const { results } = await broker.call<Described>('POST', '/requests', request);
+  return results.filter(({ configs }) => configs[0]?.value.includes('compact')).map(({ resourceName }) => resourceName);
+}

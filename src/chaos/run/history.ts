@@ -1,0 +1,283 @@
+/** What an application has done in one run, according to the broker's trace. */
+import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+
+/** The kinds of requests that decide whether records are lost or repeated. */
+export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
+
+/** How often the application took a step with one API, for one topic or for any. */
+export interface StepCount {
+  readonly step: Step;
+  readonly api: string;
+  readonly topic: string | undefined;
+  count: number;
+}
+
+export interface OpenTransaction {
+  /** The topics that it writes to. */
+  readonly topics: Set<string>;
+  hasOffsets: boolean;
+}
+
+/** Habits of the application and events of a run that bear on its verdict, or can explain a failure. */
+export type Trait =
+  /** It produces with acks=0. */
+  | 'no-acks'
+  /** It sends offsets to a transaction without its group's generation, so the group cannot fence it (KIP-447). */
+  | 'no-generation'
+  | 'streams'
+  | 'state-store'
+  | 'transactions'
+  /** It commits offsets outside any transaction. */
+  | 'plain-commits'
+  /** It uses another group each time that it starts. */
+  | 'random-group'
+  /** Its client library retries a send for minutes by default. */
+  | 'long-retries'
+  /** It has fetched from beyond records that it never received. */
+  | 'skipped-input'
+  /** It has aborted a transaction. */
+  | 'aborts'
+  /** A Produce request failed, or was dropped with its connection. */
+  | 'write-refused'
+  | 'write-dropped'
+  // The rest are recorded by faults.
+  | 'response-lost'
+  | 'terminated'
+  | 'two-instances'
+  | 'broker-down'
+  | 'dependency-down'
+  | 'bad-record';
+
+/** How far an instance had got when it ended, by partition name. */
+export interface Crash {
+  readonly fetched: ReadonlyMap<string, number>;
+  /** The highest offset of any group. */
+  readonly committed: ReadonlyMap<string, number>;
+  /** The lowest offset that its successors have fetched. */
+  readonly resumed: Map<string, number>;
+}
+
+export interface GroupPartition extends TopicPartition {
+  readonly group: string;
+}
+
+/** A line of the timeline: a request, or something that `samsa chaos` did. */
+export interface Entry {
+  readonly text: string;
+  readonly isAction: boolean;
+  readonly hasFailed?: boolean;
+}
+
+const STEPS: Readonly<Record<string, Step>> = {
+  Fetch: 'fetch',
+  ShareFetch: 'fetch',
+  Produce: 'produce',
+  OffsetCommit: 'commit',
+  ShareAcknowledge: 'commit',
+  EndTxn: 'transaction',
+};
+const COMMITS = ['OffsetCommit', 'TxnOffsetCommit'];
+const JOINS = ['JoinGroup', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareGroupHeartbeat'];
+const TRANSACTIONAL_WRITES = ['Produce', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit'];
+/** The timeline keeps only this many requests. */
+const MAX_ENTRIES = 10_000;
+
+export class History {
+  readonly timeline: Entry[] = [];
+  readonly steps = new Map<string, StepCount>();
+  readonly apis = new Set<string>();
+  readonly joinedGroups = new Set<string>();
+  readonly committingGroups = new Set<string>();
+  readonly writtenTopics = new Set<string>();
+  readonly traits = new Set<Trait>();
+  readonly readTopics = new Set<string>();
+  /** The topics that it has named in any request. */
+  readonly namedTopics = new Set<string>();
+  /** How far the latest instance has read, by partition name. */
+  readonly positions = new Map<string, number>();
+  /** The partitions whose committed offsets it has requested, with keys as in `offsets`. */
+  readonly subscriptions = new Map<string, GroupPartition>();
+  /** By transactional ID. */
+  readonly openTransactions = new Map<string, OpenTransaction>();
+  /** The latest committed offsets, by group and partition. Includes those of open transactions. */
+  readonly offsets = new Map<string, number | null>();
+  /** The number of requests that did something, unlike an empty fetch or a repeated commit. */
+  activity = 0;
+  /** The number of those that got the work further, unlike a failure, a rejoin or a repeated fetch. */
+  progress = 0;
+  /** Set when the application is first restarted. */
+  crash: Crash | undefined;
+  /** The number of commit requests, including those that changed nothing. */
+  commits = 0;
+  /** Whether the latest instance has fetched or produced. */
+  hasStarted = false;
+  readonly #outputs: readonly string[] | undefined;
+  readonly #connections = new Set<string>();
+  #earlierConnections: ReadonlySet<string> = new Set();
+  readonly #fetched = new Map<string, number>();
+  readonly #committed = new Map<string, number>();
+  readonly #fetchOffsets = new Map<string, number | null>();
+
+  /** @param outputs if given, writes to other topics are not progress, because they may never end */
+  constructor(outputs: readonly string[] | undefined) {
+    this.#outputs = outputs;
+  }
+
+  get hasConnected(): boolean {
+    return this.apis.size > 0;
+  }
+
+  /** Whether it has read or written any record. */
+  get hasRecords(): boolean {
+    return [...this.steps.values()].some(({ topic }) => topic !== undefined);
+  }
+
+  /** Call this before starting an instance. */
+  expectInstance(): void {
+    this.hasStarted = false;
+    this.positions.clear();
+    this.#earlierConnections = new Set(this.#connections);
+  }
+
+  /** Call this when an earlier instance takes over again. */
+  expectEarlierInstance(): void {
+    this.#earlierConnections = new Set();
+  }
+
+  recordCrash(): void {
+    this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed), resumed: new Map() };
+  }
+
+  record(entry: Entry): void {
+    if (entry.isAction || this.timeline.length < MAX_ENTRIES) this.timeline.push(entry);
+  }
+
+  add(request: TracedRequest): void {
+    const { api, client, topics, transactionalId, error } = request;
+    const isSystem = topics.length > 0 && topics.every((topic) => isInternalTopic(topic) || topic === SCHEMAS_TOPIC);
+    if (isSystem) return;
+    const step = STEPS[api];
+    const isApplied = error === null && request.outcome === 'completed';
+    const isLatest = !this.#earlierConnections.has(client.connectionId);
+    this.apis.add(api);
+    this.#connections.add(client.connectionId);
+    for (const topic of topics) this.namedTopics.add(topic);
+    for (const trait of traitsOf(request)) this.traits.add(trait);
+    this.#addToGroup(request, isApplied);
+    if (isApplied && transactionalId !== null) {
+      if (TRANSACTIONAL_WRITES.includes(api)) this.#addToTransaction(transactionalId, request);
+      else if (api === 'EndTxn' || api === 'InitProducerId') this.openTransactions.delete(transactionalId);
+    }
+    if (step === 'fetch' || step === 'produce') this.hasStarted ||= isLatest;
+    if (step === 'fetch') this.#addFetch(request, isLatest);
+    if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
+    if (step === 'commit') this.commits++;
+    // A commit that covers no new record is no moment for a fault.
+    if (!this.#isActivity(request, isApplied)) return;
+    if (step !== undefined) this.#count(step, request);
+    this.activity++;
+    if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
+    this.record({ text: describe(request), isAction: false, hasFailed: !isApplied });
+  }
+
+  #addToGroup({ api, groupId: group, partitions }: TracedRequest, isApplied: boolean): void {
+    if (group === null) return;
+    if (JOINS.includes(api)) this.joinedGroups.add(group);
+    if (isApplied && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(group);
+    for (const each of partitions) {
+      const { topic, partition, offset } = each;
+      if (api === 'OffsetFetch') this.subscriptions.set(offsetKey(group, each), { group, topic, partition });
+      if (api === 'OffsetCommit' && isApplied) raise(this.#committed, partitionName(each), offset ?? 0);
+    }
+  }
+
+  #addFetch({ partitions }: TracedRequest, isLatest: boolean): void {
+    for (const each of partitions.filter(({ error }) => error === null)) {
+      const [name, start] = [partitionName(each), each.offset ?? 0];
+      if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
+      this.readTopics.add(each.topic);
+      const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;
+      resumed?.set(name, Math.min(start, resumed.get(name) ?? start));
+      raise(this.#fetched, name, each.endOffset ?? start);
+      if (isLatest && raise(this.positions, name, each.endOffset ?? start)) this.progress++;
+    }
+  }
+
+  #addToTransaction(id: string, { api, topics }: TracedRequest): void {
+    const transaction = this.openTransactions.get(id) ?? { topics: new Set(), hasOffsets: false };
+    if (api === 'TxnOffsetCommit') transaction.hasOffsets = true;
+    else for (const topic of topics) transaction.topics.add(topic);
+    this.openTransactions.set(id, transaction);
+  }
+
+  #count(step: Step, { api, partitions }: TracedRequest): void {
+    const withRecords = partitions.filter(({ bytes }) => bytes > 0).map(({ topic }) => topic);
+    for (const topic of step === 'fetch' || step === 'produce' ? new Set(withRecords) : [undefined]) {
+      const key = `${api} ${topic}`;
+      const counted = this.steps.get(key) ?? { step, api, topic, count: 0 };
+      counted.count++;
+      this.steps.set(key, counted);
+    }
+  }
+
+  #isActivity({ api, client, groupId, topics, partitions }: TracedRequest, isApplied: boolean): boolean {
+    const advances = (
+      known: Map<string, number | null>,
+      owner: string | null,
+      found: typeof partitions,
+      initial?: number,
+    ): boolean =>
+      found.filter((each) => {
+        const key = offsetKey(owner, each);
+        const isNew = (known.get(key) ?? initial) !== each.offset;
+        known.set(key, each.offset);
+        return isNew;
+      }).length > 0;
+    if (COMMITS.includes(api)) return !isApplied || advances(this.offsets, groupId, partitions, 0);
+    if (api === 'Produce') return topics.some((topic) => this.#outputs?.includes(topic) ?? true);
+    if (STEPS[api] !== 'fetch') return api in STEPS || api === 'SyncGroup';
+    const withRecords = partitions.filter(({ records }) => records > 0);
+    return advances(this.#fetchOffsets, client.connectionId, withRecords);
+  }
+}
+
+/** Returns whether the offset is new or higher. */
+function raise(offsets: Map<string, number>, name: string, offset: number): boolean {
+  const isHigher = offset > (offsets.get(name) ?? -1);
+  if (isHigher) offsets.set(name, offset);
+  return isHigher;
+}
+
+function offsetKey(owner: string | null, partition: TopicPartition): string {
+  return `${owner} ${partitionName(partition)}`;
+}
+
+function* traitsOf({ api, client, request, memberId, committed, error, outcome }: TracedRequest): Generator<Trait> {
+  if (client.clientId.includes('-StreamThread-')) yield 'streams';
+  if (api === 'TxnOffsetCommit' && memberId === null) yield 'no-generation';
+  if (committed === false) yield 'aborts';
+  if (api === 'EndTxn') yield 'transactions';
+  if (api === 'OffsetCommit') yield 'plain-commits';
+  if (api !== 'Produce') return;
+  if (/java|rdkafka|confluent/.test(client.softwareName)) yield 'long-retries';
+  if (request !== null && Reflect.get(request, 'acks') === 0) yield 'no-acks';
+  if (error !== null) yield 'write-refused';
+  if (outcome === 'closed') yield 'write-dropped';
+}
+
+function describe({ api, partitions, committed, error, outcome }: TracedRequest): string {
+  const parts = partitions.flatMap((each) => {
+    const { offset, endOffset, records } = each;
+    if (COMMITS.includes(api)) return [`${partitionName(each)} at ${offset}`];
+    if (records === 0) return [];
+    if (offset === null || endOffset === null) return [partitionName(each)];
+    return [
+      `${partitionName(each)} ${endOffset - offset > 1 ? `offsets ${offset}-${endOffset - 1}` : `offset ${offset}`}`,
+    ];
+  });
+  const what = api === 'EndTxn' ? (committed === false ? 'abort' : 'commit') : parts.join(', ');
+  const result = outcome === 'closed' ? ' (never applied)' : error === null ? '' : ` (${error})`;
+  return `${api} ${what}`.trim() + result;
+}

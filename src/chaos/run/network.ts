@@ -1,0 +1,91 @@
+/** Connects the application to the broker and to its dependencies, through proxies that a fault can interrupt. */
+import { hostAndPort } from '../../common/net/address.ts';
+import { codeOf } from '../../common/platform/failure.ts';
+import { nodeNetwork } from '../../common/platform/network/node-network.ts';
+import { findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.ts';
+import type { InitState } from '../../services/init/init-state.ts';
+import { type Setup, UntestableError } from '../options.ts';
+import type { TestBroker } from './test-broker.ts';
+
+const LOOPBACK = '127.0.0.1';
+const ADDRESS_VARIABLES = [
+  'KAFKA_BOOTSTRAP_SERVERS',
+  'KAFKA_BROKERS',
+  'BOOTSTRAP_SERVERS',
+  'SPRING_KAFKA_BOOTSTRAP_SERVERS',
+  'SAMSA_BOOTSTRAP_SERVER',
+];
+
+export class Network {
+  /** Undefined for a cluster and for custom listeners, which the application reaches directly. */
+  kafka: TcpProxy | undefined;
+  /** One for each `--proxy`. */
+  readonly dependencies: TcpProxy[] = [];
+  /** The addresses for the application. */
+  readonly env: NodeJS.ProcessEnv = {};
+  readonly #setup: Setup;
+  readonly #proxies: TcpProxy[] = [];
+  #broker: TestBroker | undefined;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+  }
+
+  /** Starts the broker and the proxies. Call `close` even if this rejects. */
+  async open(init: InitState): Promise<TestBroker> {
+    const { proxy = [], host } = this.#setup.flags;
+    for (const each of proxy) {
+      const [, port, targetHost = '', targetPort] = /^(\d+):\[?(.+?)\]?:(\d+)$/.exec(each) ?? [];
+      this.dependencies.push(await this.#forward(Number(port), targetHost, Number(targetPort)));
+    }
+    this.#broker = await this.#startBroker(init);
+    const { bootstrapServers, schemaRegistryUrl } = this.#broker.ready;
+    for (const name of ADDRESS_VARIABLES) this.env[name] = bootstrapServers;
+    this.env.SCHEMA_REGISTRY_URL = schemaRegistryUrl ?? undefined;
+    if (host !== undefined && schemaRegistryUrl !== null) {
+      const registry = await this.#forward(0, LOOPBACK, Number(new URL(schemaRegistryUrl).port));
+      this.env.SCHEMA_REGISTRY_URL = `http://${hostAndPort(host, registry.port)}`;
+    }
+    return this.#broker;
+  }
+
+  async close(): Promise<void> {
+    for (const proxy of this.#proxies) await proxy.close();
+    await this.#broker?.stop();
+  }
+
+  async #startBroker(init: InitState, attempts = 3): Promise<TestBroker> {
+    const { brokers, set = [], host = LOOPBACK, port = 0 } = this.#setup.flags;
+    if (brokers !== undefined || set.some((setting) => /^(advertised\.)?listeners=/.test(setting))) {
+      if (host === LOOPBACK) return this.#setup.launchBroker(this.#setup.flags, init);
+      throw new UntestableError(
+        '--host cannot be used with --brokers or custom listeners; use the host network instead',
+      );
+    }
+    const brokerPort = await findFreePort();
+    this.kafka = await this.#forward(port, LOOPBACK, brokerPort);
+    const own = [
+      `listeners=PLAINTEXT://${LOOPBACK}:${brokerPort}`,
+      `advertised.listeners=PLAINTEXT://${hostAndPort(host, this.kafka.port)}`,
+      `http.allowed.hosts=${host}`,
+    ];
+    return this.#setup.launchBroker({ set: [...own, ...set] }, init).catch(async (failure: unknown) => {
+      // Another socket may have taken the free port in the meantime.
+      if (attempts === 1) throw failure;
+      await this.kafka?.close();
+      return this.#startBroker(init, attempts - 1);
+    });
+  }
+
+  async #forward(port: number, targetHost: string, targetPort: number): Promise<TcpProxy> {
+    const { host = LOOPBACK } = this.#setup.flags;
+    // Only the container knows which interface a name such as host.docker.internal stands for.
+    const address = { host: (await nodeNetwork.isOwnHost(host)) ? host : undefined, port };
+    const proxy = new TcpProxy(address, { host: targetHost, port: targetPort });
+    await proxy.open().catch((failure: unknown) => {
+      throw new UntestableError(`cannot listen on port ${port} (${codeOf(failure)}). Free it, or choose another port.`);
+    });
+    this.#proxies.push(proxy);
+    return proxy;
+  }
+}

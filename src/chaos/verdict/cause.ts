@@ -1,0 +1,154 @@
+/** Derives the likely mistake from the history of a run. It names none that the requests contradict. */
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Problem } from '../options.ts';
+import { type Item, isRow, STATE } from '../outputs/item.ts';
+import type { Account } from './account.ts';
+import type { Evidence } from './evidence.ts';
+import { originsOf } from './origins.ts';
+
+const CAUSES = {
+  earlyCommit:
+    'Offsets are committed before the work is done: the application commits before processing, auto-commits while workers are still busy, or does not flush its producer first. Commit a record only after its output has been acknowledged.',
+  earlyResponse:
+    'The request is acknowledged before its effect is durable. Wait for the result of the write before responding, or store the event in an outbox table.',
+  earlyExit:
+    'The application exits without waiting for its output. On SIGTERM, finish the work and flush the producer before the last commit.',
+  skippedAsDone:
+    'A dual write: the record was delivered again, but the application skipped it, probably because it had stored it or marked it as done before its other write. Mark it as done last, or use an outbox table.',
+  dualWrite:
+    'A dual write: the application writes to two places, and only one of the writes happened. Store the event in an outbox table, in the same database transaction as the row.',
+  swallowedError:
+    'A failed send is ignored or only logged, and the application moves on. Check the result or delivery report of every send, and retry or exit before committing or responding.',
+  swallowedDependencyError:
+    'The application gives up on input while its dependency is unreachable, and moves on. Keep retrying, exit without committing, or use a dead-letter topic.',
+  skippedAbort:
+    'After a failed transaction, the application moves on to the next record. An abort does not rewind the consumer, so seek back to the committed offsets, or exit.',
+  droppedBatch: 'Good records are dropped together with a bad one. Handle errors per record, not per batch.',
+  noAcks:
+    'The producer uses acks=0, so it never learns that a write has failed. Set acks=all, or RequiredAcks: kafka.RequireAll in kafka-go, where 0 is the default.',
+  randomGroup:
+    'The application has a new group.id each time that it starts, so it cannot resume from its committed offsets. Use a fixed group.id.',
+  latestOffset:
+    'The application starts at the latest offset, so it skips unfinished records and those that arrive while it is down. Use a group, and commit after processing.',
+  repeatedEffect:
+    'Records are delivered again after this fault, and processing them twice changes the result. Make the write idempotent, for example with a unique key, or store the offset in the same database transaction.',
+  eitherEffect:
+    'Uncommitted records were delivered again, and the application either applied them twice or skipped them after a dual write. Use --state to see which.',
+  commitOrEffect:
+    'If effects are missing, their offsets were probably committed before the work was done. If they are repeated, the write is not idempotent. Use --state to see which.',
+  lostState:
+    'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets.',
+  streams:
+    'Kafka Streams processes records again after this fault, and applies them twice to its state. Set processing.guarantee=exactly_once_v2.',
+  stateStore:
+    'Records are processed again after this fault, and applied twice to the state store. In Quix Streams, set processing_guarantee="exactly-once".',
+  noGeneration:
+    "A transaction is committed although its partition has gone to another member. Send the offsets with the consumer's group metadata, which lets the broker fence it. If the library cannot, use one transactional.id per input partition.",
+  resend:
+    'The producer resends records without idempotence. Set enable.idempotence=true, or idempotent: true in kafkajs.',
+  commitOutside:
+    'Offsets are committed outside the transaction. Add them to it with sendOffsetsToTransaction, and turn off auto-commit.',
+  notFenced:
+    'Output is committed without its input offsets, or an old instance is not fenced. Send both in one transaction, with a stable transactional.id.',
+  noTransaction:
+    'Output and offsets are not committed together. Write both in one transaction, or accept duplicates and drop --exactly-once.',
+  zombie:
+    'The paused instance finished its work after another had taken over. Use transactions, or a version that lets the receiver reject old values.',
+  lateRetry:
+    'A failed write is retried after later records of its key. Retry it in place, or hold back that key until it succeeds.',
+  badRecord:
+    'The application does not handle a record that it cannot parse. Skip such records, or send them to a dead-letter topic.',
+  deadWorker:
+    'The process keeps running although its consumer or producer has failed or hangs, so no supervisor would restart it. Make it exit, or pass its probe with --liveness.',
+  unknown: 'The requests do not show the cause.',
+};
+
+type Cause = keyof typeof CAUSES;
+
+export function causeOf(problem: Problem, accounts: readonly Account[], evidence: Evidence): string {
+  return CAUSES[nameCause(problem, accounts, evidence)];
+}
+
+function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause {
+  const { traits, crash, isUnfinished } = evidence;
+  switch (problem) {
+    case 'lost':
+      return causeOfLoss(accounts, evidence);
+    case 'partial':
+      return 'dualWrite';
+    case 'bad-record':
+      return 'badRecord';
+    case 'stuck':
+      return isUnfinished ? 'unknown' : 'deadWorker';
+    case 'stale':
+    case 'reordered':
+      return traits.has('two-instances') ? 'zombie' : hasFailedWrite(evidence) ? 'lateRetry' : 'unknown';
+    case 'check-failed':
+      if (crash === undefined) return 'unknown';
+      if ([...crash.committed.values()].some((offset) => offset > 0)) return 'commitOrEffect';
+      return hasRedelivery(evidence) ? 'eitherEffect' : 'unknown';
+    default:
+      return causeOfRepetition(problem, accounts, evidence);
+  }
+}
+
+function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
+  const { traits, crash, readTopics } = evidence;
+  const missing = accounts.flatMap((account) => account.missing);
+  const origins = accounts.flatMap(({ missing, expected }) =>
+    missing.map((item) => originsOf(item, evidence, expected.ignored).flat()),
+  );
+  // A request can be lost before it gets to any consumer.
+  const isOfRequest =
+    missing.some(({ request }) => request !== undefined) &&
+    (origins.flat().length === 0 || missing.some(({ topic }) => readTopics.has(topic)));
+  const isBelow = (offsets: ReadonlyMap<string, number> | undefined, { topic, partition = 0, offset = 0 }: Item) =>
+    offset < (offsets?.get(partitionName({ topic, partition })) ?? 0);
+  const isCommitted = (origin: Item): boolean => isBelow(crash?.committed, origin);
+  const isPassedOver = (origin: Item): boolean => isBelow(crash?.resumed, origin);
+  const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isPassedOver(origin);
+  const uncommitted = isOfRequest ? [] : origins.filter((each) => !each.some(isCommitted)).flat();
+  const isSkipped = traits.has('skipped-input') || (uncommitted.some(isPassedOver) && !traits.has('transactions'));
+  const hasOnlyRows = accounts.some(({ expected }) => expected.topic === STATE) && !missing.some(isRow);
+
+  if (isSkipped) return traits.has('random-group') ? 'randomGroup' : 'latestOffset';
+  if (traits.has('no-acks') && (hasFailedWrite(evidence) || traits.has('write-dropped'))) return 'noAcks';
+  if (traits.has('bad-record')) return 'droppedBatch';
+  if (uncommitted.some(isRedelivered)) return 'skippedAsDone';
+  if (isOfRequest && hasOnlyRows) return 'dualWrite';
+  if (crash === undefined) {
+    if (traits.has('dependency-down')) return 'swallowedDependencyError';
+    if (!hasFailedWrite(evidence) || missing.every(isRow)) return 'unknown';
+    return traits.has('aborts') ? 'skippedAbort' : 'swallowedError';
+  }
+  if (isOfRequest) return 'earlyResponse';
+  if (traits.has('terminated') && traits.has('write-dropped')) return 'earlyExit';
+  return origins.flat().some(isCommitted) ? 'earlyCommit' : 'unknown';
+}
+
+function causeOfRepetition(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause {
+  const { traits, crash } = evidence;
+  const isTransactional = traits.has('transactions');
+  if (crash !== undefined && traits.has('random-group')) return 'randomGroup';
+  if (traits.has('state-store') && !isTransactional && crash !== undefined) {
+    return traits.has('streams') ? 'streams' : 'stateStore';
+  }
+  if (traits.has('no-generation') && traits.has('two-instances')) return 'noGeneration';
+  if (problem === 'duplicated') {
+    if (isTransactional) return traits.has('plain-commits') ? 'commitOutside' : 'notFenced';
+    if (crash === undefined && traits.has('response-lost')) return 'resend';
+    return evidence.readTopics.size > 0 ? 'noTransaction' : 'unknown';
+  }
+  if (accounts.some(({ missing }) => missing.length > 0)) return crash === undefined ? 'unknown' : 'lostState';
+  return hasRedelivery(evidence) || (problem === 'repeated' && evidence.readTopics.size > 0)
+    ? 'repeatedEffect'
+    : 'unknown';
+}
+
+function hasFailedWrite({ traits }: Evidence): boolean {
+  return traits.has('write-refused') || traits.has('broker-down') || traits.has('response-lost');
+}
+
+function hasRedelivery({ crash }: Evidence): boolean {
+  return [...(crash?.fetched ?? [])].some(([name, offset]) => offset > (crash?.resumed.get(name) ?? offset));
+}

@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest';
+import { compare, type Expected, reorderings, varyingParts } from '../../src/chaos/outputs/compare.ts';
+import { describeItem, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
+import { expecting, record } from './items.ts';
+
+const difference = (expected: Item[], actual: Item[], options: Partial<Expected> = {}) =>
+  compare(expecting(expected, options), actual);
+
+const NONE = { missing: [], unexpected: [], duplicates: [] };
+const [a, b, c] = [record('a', '1'), record('b', '1'), record('c', '1')];
+
+test('records are compared in any order, and each copy counts', () => {
+  expect(difference([a, b], [b, a])).toEqual(NONE);
+  expect(difference([a, a, b], [a, b, b, c])).toEqual({ missing: [a], unexpected: [c], duplicates: [b] });
+});
+
+test('headers are compared by name, unless they are ignored', () => {
+  const [first, second] = [record('a', '1', { x: '1', id: '1' }), record('a', '1', { id: '2', x: '1' })];
+  expect(difference([first], [record('a', '1', { id: '1', x: '1' })])).toEqual(NONE);
+  expect(difference([first], [second]).unexpected).toEqual([second]);
+  for (const part of ['headers', 'headers.id'])
+    expect(difference([first], [second], { ignored: [part] })).toEqual(NONE);
+  expect(difference([first], [second], { ignored: ['headers.x'] }).unexpected).toEqual([second]);
+});
+
+test('an ignored JSON field is left out wherever its path leads, and the other fields still count', () => {
+  const invoice = (total: number, at: number) => record('a', { total, lines: [{ at }, { at }] });
+  const ignored = ['value.lines.at'];
+  expect(difference([invoice(3, 1)], [invoice(3, 2)], { ignored })).toEqual(NONE);
+  expect(difference([invoice(3, 1)], [invoice(4, 2)], { ignored }).missing).toEqual([invoice(3, 1)]);
+});
+
+test('a table may have other intermediate values, but not another final value', () => {
+  const counts = (...values: string[]) => values.map((value) => record('tea', value));
+  expect(difference(counts('3'), counts('1', '3'), { isTable: true })).toEqual(NONE);
+  expect(difference(counts('3'), counts('1', '3')).unexpected).toEqual(counts('1'));
+  expect(difference(counts('3'), counts('3', '4'), { isTable: true })).toMatchObject({ unexpected: counts('4') });
+});
+
+test.each([
+  ['123', true, []],
+  ['12123', true, []],
+  ['1233', true, []],
+  ['1231', false, []],
+  ['132', false, [{ isStale: false }]],
+  ['213', true, [{ isStale: false }]],
+  ['1231', true, [{ isStale: true }]],
+  ['132', true, [{ isStale: true }]],
+])('the order %s of one key (table: %s) has the reorderings %j', (order, isTable, found) => {
+  const counts = (values: string) => [...values].map((value) => record('tea', value));
+  expect(reorderings(expecting(counts('123'), { isTable }), counts(order))).toMatchObject(found);
+});
+
+test('IDs from a sequence may shift, unless nothing else tells the rows apart', () => {
+  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n3|jam'))).toEqual(NONE);
+  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n2|tea\n3|jam')).duplicates).toEqual(rowsOf('1|tea'));
+  expect(difference(rowsOf('1|tea\n2|tea'), rowsOf('1|tea\n1|tea')).missing).toEqual(rowsOf('2|tea'));
+  expect(difference(rowsOf('tea|1\njam|2'), rowsOf('tea|2\njam|2')).missing).toEqual(rowsOf('tea|1'));
+});
+
+test('large numbers are not rounded', () => {
+  const [first, second] = [record('a', '{"n":9007199254740992}'), record('a', '{"n":9007199254740993}')];
+  expect(difference([first], [second]).missing).toEqual([first]);
+});
+
+test.each([
+  [' id | item\r\n----+-----\r\n 1 | tea\r\n(1 row)\r\n', ['id | item', '1 | tea']],
+  ['[{"id":1},\n{"id":2}]', ['{"id":1}', '{"id":2}']],
+  ['{"id":1}\n{"id":2}', ['{"id":1}', '{"id":2}']],
+  ['{"page":{"orders":[{"id":1}]},"total":1}', ['{"id":1}', '{"total":1}']],
+])('the state %j has the rows %j', (text, rows) => {
+  expect(rowsOf(text).map(({ value }) => value)).toEqual(rows);
+});
+
+test('records without keys are never compared as a table', () => {
+  const [first, second] = [record(null, '1'), record(null, '2')];
+  expect(difference([first, second], [second], { isTable: true }).missing).toEqual([first]);
+});
+
+test('the parts that vary between two runs are named as --ignore takes them', () => {
+  const run = (at: number) => [1, 2].map((id) => record(`${id}`, { id, meta: { at } }, { trace: `${at}`, v: '1' }));
+  expect(varyingParts(run(1), run(2).reverse(), [])).toEqual(['headers.trace', 'value.meta.at']);
+});
+
+test('headers are shown if nothing else differs', () => {
+  const [first, second] = [record('a', '1', { id: '1' }), record('a', '1', { id: '2' })];
+  expect(describeItem(first, [second])).toBe('t: a = 1 with headers {"id":"1"}');
+  expect(describeItem(first, [b])).toBe('t: a = 1');
+});
+
+test('a field varies if its values go to other keys', () => {
+  const run = (declined: string) => ['a', 'b'].map((id) => record(id, { id, isPaid: id !== declined }));
+  expect(varyingParts(run('a'), run('b'), [])).toEqual(['value.isPaid']);
+});

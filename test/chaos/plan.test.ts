@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { checkTrialId, type Profile, plan, replay, trialOf } from '../../src/chaos/faults/plan.ts';
+
+const fetch = { step: 'fetch', api: 'Fetch', topic: 'in', count: 1 } as const;
+const produce = { step: 'produce', api: 'Produce', topic: 'out', count: 10 } as const;
+const commit = { step: 'commit', api: 'OffsetCommit', topic: undefined, count: 4 } as const;
+const pipeline: Profile = {
+  steps: [fetch, produce, commit],
+  signals: true,
+  group: true,
+  commits: true,
+  records: true,
+  requests: false,
+  proxy: false,
+};
+const idsOf = (profile: Profile, runs?: number): string[] => plan(profile, runs).map(({ id }) => id);
+
+test('a plan has only the moments that the application has', () => {
+  expect(idsOf(pipeline).join()).not.toContain('transaction');
+  const producer = idsOf({ ...pipeline, steps: [produce], group: false, commits: false, records: false });
+  expect(producer).toContain('lose-response:after-produce:1');
+  expect(producer.join()).not.toMatch(/fetch|commit|rebalance|pause|malformed|tombstone|dependency/);
+  expect(idsOf({ ...pipeline, proxy: true })).toContain('dependency-down:mid-input:1');
+});
+
+test('a topic that is written after another gets faults of its own', () => {
+  const second = { ...produce, topic: 'audit' };
+  const saga = { ...pipeline, steps: [fetch, produce, second, commit] };
+  const id = 'refuse-writes:before-produce:1:audit';
+  expect(idsOf(saga)).toContain(id);
+  checkTrialId(id);
+  expect(trialOf(saga, id).targets).toEqual([second]);
+  expect(() => trialOf(pipeline, id)).toThrow('does not apply');
+});
+
+test('a platform without signals gets no SIGTERM and no pause', () => {
+  expect(idsOf(pipeline).join()).toMatch(/terminate.*pause/);
+  expect(idsOf({ ...pipeline, signals: false }).join()).not.toMatch(/terminate|pause/);
+});
+
+test('further runs spread over the moments that the reference runs had', () => {
+  const ids = idsOf(pipeline, 200);
+  expect(ids).toHaveLength(200);
+  const numbers = ids.filter((id) => id.startsWith('kill:after-commit:')).map((id) => id.split(':')[2]);
+  expect([...new Set(numbers)].sort()).toEqual(['1', '2', '3', '4']);
+});
+
+test('the ID of each trial replays it', () => {
+  for (const trial of plan(pipeline, 50)) {
+    checkTrialId(trial.id);
+    expect(replay(pipeline, trial.id)).toEqual(Array(8).fill(trial));
+    expect(replay(pipeline, trial.id, 1)).toEqual([trial]);
+  }
+  expect(() => checkTrialId('kill:after-commit')).toThrow('Use one of kill:after-commit:N');
+  expect(() => trialOf(pipeline, 'kill:in-transaction:1')).toThrow('does not apply');
+});

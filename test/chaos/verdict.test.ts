@@ -1,0 +1,228 @@
+import { describe, expect, test } from 'vitest';
+import type { ChaosFlags } from '../../src/chaos/options.ts';
+import type { Expected } from '../../src/chaos/outputs/compare.ts';
+import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
+import { resultOf } from '../../src/chaos/report/result.ts';
+import { summarize, whyUndecided } from '../../src/chaos/report/summary.ts';
+import type { Trait } from '../../src/chaos/run/history.ts';
+import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
+import { groupBy } from '../../src/common/collections/get-or-insert.ts';
+import { expecting, record } from './items.ts';
+
+const inTopic = (topic: string, ...items: Item[]): Item[] =>
+  items.map((item, offset) => ({ partition: 0, offset, ...item, topic }));
+const orders = inTopic('orders', record('ada', { item: 'tea' }), record('bob', { item: 'jam' }));
+const invoices = inTopic('invoices', record('ada', 'invoice for tea'), record('bob', 'invoice for jam'));
+const withoutAda = [...orders, ...invoices.slice(1)];
+const rows = rowsOf('ada|tea\nbob|jam');
+const billing = [expecting(invoices)];
+const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
+const crashAt = (committed: number, resumed = committed) => ({
+  crash: {
+    fetched: new Map([['orders-0', 2]]),
+    committed: new Map([['orders-0', committed]]),
+    resumed: new Map([['orders-0', resumed]]),
+  },
+});
+
+/** Judges a run that has left `items` in its topics and its state. */
+function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
+  const outputs = groupBy(items, ({ topic }) => topic);
+  const evidence: Evidence = {
+    outputs,
+    readTopics: new Set(['orders']),
+    writtenTopics: new Set([...outputs.keys()].filter((topic) => topic !== 'orders')),
+    requests: new Map(),
+    mayStillSend: false,
+    isUnfinished: false,
+    stall: undefined,
+    isCheckPassed: undefined,
+    traits: new Set(),
+    crash: undefined,
+    ...facts,
+  };
+  const trial = {
+    id: 'kill:after-fetch:1',
+    description: 'kill it',
+    fault: 'kill',
+    moment: 'after-fetch',
+    nth: 1,
+    targets: [],
+  } as const;
+  return resultOf(
+    { trial, evidence, notes: [], timeline: [], log: [], checkLog: [], waitedMs: 20_000 },
+    reference,
+    flags,
+  );
+}
+
+const failed = (problem: string) => ({ status: 'failed', problem });
+const warned = (problem: string) => ({ status: 'warning', problem });
+const PASSED = { status: 'passed' };
+
+describe('a missing record', () => {
+  test.each([
+    ['its input', record('ada', { item: 'tea' })],
+    ['its input in an envelope', record(null, { error: 'failed', order: '{"item":"tea"}' })],
+    ['its input in base64', record(null, { payload: btoa('{"item":"tea"}') })],
+    ['the record itself', record('ada', 'invoice for tea')],
+  ])('is excused if another topic holds %s', (_, letter) => {
+    const result = verdict(billing, [...withoutAda, ...inTopic('failed', letter)]);
+    expect(result).toMatchObject({ ...PASSED, notes: ['1 record dead-lettered'] });
+  });
+
+  test.each([
+    ['a log line about it', record('ada', 'could not send the invoice for tea')],
+    ['another input', record('bob', { item: 'jam' })],
+  ])('is lost if another topic holds only %s', (_, letter) => {
+    expect(verdict(billing, [...withoutAda, ...inTopic('app-logs', letter)])).toMatchObject(failed('lost'));
+  });
+
+  test('is lost if the application has taken it out of its retry topic again', () => {
+    const readTopics = new Set(['orders', 'retries']);
+    expect(verdict(billing, [...withoutAda, ...inTopic('retries', orders[0]!)], { readTopics })).toMatchObject(
+      failed('lost'),
+    );
+  });
+
+  test('is undecided while the application runs on input that Samsa cannot see', () => {
+    const result = verdict(billing, invoices.slice(1), { mayStillSend: true });
+    expect(whyUndecided([result])).toMatch(/^1 record not sent within 20 s.*\ntimeout: /s);
+    expect(verdict(billing, invoices.slice(1))).toMatchObject(failed('lost'));
+  });
+});
+
+test('no output overrules another', () => {
+  const both = [...billing, expecting(rows)];
+  expect(verdict(both, [...withoutAda, ...rows], { isCheckPassed: true })).toMatchObject(failed('lost'));
+  expect(verdict(both, [...invoices, rows[0]!])).toMatchObject({ ...failed('lost'), summary: '1 row lost' });
+  const deadLettered = [...withoutAda, ...inTopic('orders-dlq', orders[0]!)];
+  expect(verdict(billing, deadLettered, { isCheckPassed: false })).toMatchObject(failed('check-failed'));
+});
+
+test('a repeated row is a warning, a duplicate record is accepted, and both fail with --exactly-once', () => {
+  expect(verdict([expecting(rows)], [...rows, ...rows])).toMatchObject(warned('repeated'));
+  expect(verdict([expecting(rows)], [...rows, ...rows], {}, { exactlyOnce: true })).toMatchObject(failed('repeated'));
+  expect(verdict(billing, [...invoices, ...invoices], {}, { strict: true })).toMatchObject(PASSED);
+  expect(verdict(billing, [...invoices, ...invoices], {}, { exactlyOnce: true })).toMatchObject(failed('duplicated'));
+});
+
+test('a changed record names its changed fields, but not the ignored ones', () => {
+  const reference = expecting([record('tea', { left: 9, at: 1 })], { ignored: ['value.at'] });
+  expect(verdict([reference], [record('tea', { left: 8, at: 2 })]).summary).toBe('1 record changed in value.left');
+});
+
+test('a stall fails although the output is complete, and at a bad record it is a warning', () => {
+  expect(verdict(billing, invoices, { stall: 'no progress' })).toMatchObject(failed('stuck'));
+  const blocked = { stall: 'no progress', isUnfinished: true, ...having('bad-record') };
+  expect(verdict(billing, withoutAda, blocked)).toMatchObject(warned('bad-record'));
+  expect(verdict(billing, withoutAda, blocked, { strict: true })).toMatchObject(failed('bad-record'));
+  expect(verdict(billing, withoutAda, having('bad-record'))).toMatchObject(failed('lost'));
+  const passedOn = [...invoices, ...inTopic('invoices', record('ad9', 'invoice for null'))];
+  expect(verdict(billing, passedOn, having('bad-record'))).toMatchObject(PASSED);
+});
+
+test.each([
+  ['lost', 'passed'],
+  ['lost:kill', 'passed'],
+  ['lost:pause', 'failed'],
+  ['stuck', 'failed'],
+])('with --accept %s, a loss after a kill has %s', (accepted, status) => {
+  expect(verdict(billing, withoutAda, {}, { accept: [accepted] })).toMatchObject({ status, summary: '1 record lost' });
+});
+
+describe('created after shipped', () => {
+  const updates = [record('ada', 'created'), record('ada', 'shipped')];
+  const items = [...inTopic('orders', ...updates), ...updates.toReversed()];
+  const table = [expecting(updates, { isTable: true })];
+
+  test('fails on a compacted topic, and is a warning on another', () => {
+    expect(verdict(table, items)).toMatchObject(failed('stale'));
+    expect(verdict([expecting(updates)], items)).toMatchObject(warned('reordered'));
+  });
+
+  test('is a warning if a paused instance wrote it', () => {
+    expect(verdict(table, items, having('two-instances'))).toMatchObject(warned('reordered'));
+  });
+
+  test('is correct if the inputs came from different partitions', () => {
+    const inputs = inTopic('orders', ...updates.map((each, partition) => ({ ...each, partition })));
+    expect(verdict(table, [...inputs, ...updates.toReversed()])).toMatchObject(PASSED);
+  });
+});
+
+describe('a request', () => {
+  const numbered = (items: Item[], options = {}) =>
+    expecting(
+      items.map((item, index) => ({ ...item, request: index + 1 })),
+      options,
+    );
+  const api = [numbered(invoices)];
+  const first = (isAcknowledged: boolean, attempts = 1) => ({
+    requests: new Map([
+      [1, { isAcknowledged, attempts }],
+      [2, { isAcknowledged: true, attempts: 1 }],
+    ]),
+  });
+
+  test('must have its effect only if it was acknowledged', () => {
+    expect(verdict(api, invoices.slice(1), first(true))).toMatchObject(failed('lost'));
+    expect(verdict(api, invoices.slice(1), first(false))).toMatchObject(PASSED);
+    expect(verdict(api, invoices, first(false))).toMatchObject(PASSED);
+  });
+
+  test('that failed does not excuse another', () => {
+    expect(verdict(api, invoices.slice(0, 1), first(false))).toMatchObject({
+      ...failed('lost'),
+      missing: [{ request: 2 }],
+    });
+  });
+
+  test('may have its effect twice only if it was sent twice', () => {
+    expect(verdict([numbered(rows)], [rows[0]!, ...rows], first(true, 2))).toMatchObject(PASSED);
+    expect(verdict([numbered(rows)], [rows[0]!, ...rows], first(true))).toMatchObject(warned('repeated'));
+  });
+
+  test('that failed between its two writes is a warning', () => {
+    expect(verdict([...api, numbered(rows)], [...rows, invoices[1]!], first(false))).toMatchObject(warned('partial'));
+  });
+
+  test('that failed leaves a total undecided', () => {
+    const total = [expecting([{ ...rowsOf('sold|2')[0]!, request: 2 }], { isCumulative: true })];
+    expect(verdict(total, rowsOf('sold|1'), first(false)).status).toBe('skipped');
+    expect(verdict(total, rowsOf('sold|1'), first(true))).toMatchObject(failed('changed'));
+  });
+});
+
+test.each<[string, Partial<Evidence>, RegExp]>([
+  ['a commit of that record', crashAt(1), /^Offsets are committed before/],
+  ['no commit', crashAt(0), /^A dual write/],
+  ['no commit and no redelivery', crashAt(0, 2), /latest offset/],
+  ['a failed send', having('write-refused'), /^A failed send is ignored/],
+  ['a fetch beyond it', { ...crashAt(0), ...having('skipped-input') }, /latest offset/],
+  ['nothing unusual', {}, /do not show the cause/],
+])('the cause of a loss follows from a history with %s', (_, facts, cause) => {
+  expect(verdict(billing, withoutAda, facts).likelyMistake).toMatch(cause);
+});
+
+test('the commit of an earlier record is not blamed for a loss', () => {
+  expect(verdict(billing, [...orders, invoices[0]!], crashAt(1)).likelyMistake).toMatch(/^A dual write/);
+});
+
+test('runs that were mostly skipped are not a pass', () => {
+  const passed = verdict(billing, invoices);
+  const skipped = { ...passed, status: 'skipped' } as const;
+  expect(whyUndecided([passed, ...Array(21).fill(skipped)])).toMatch(/^21 of 22 runs had to be skipped/);
+  expect(whyUndecided([passed, passed, skipped])).toBeUndefined();
+});
+
+test('the summary has the worst result for each property', () => {
+  const summary = summarize([verdict(billing, invoices), verdict(billing, withoutAda)]);
+  expect(summary.map(({ property, status, summary }) => `${property}: ${status}, ${summary}`)).toEqual([
+    'nothing is lost: failed, lost in 1 run: kill',
+    'no value changes: held, 2 runs',
+    'no record is duplicated: held, 2 runs',
+    'order per key is kept: not-tested, no key has two records',
+    'it recovers without help: held, 2 runs',
+  ]);
+});
